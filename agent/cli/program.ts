@@ -22,6 +22,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   leave: ['Gracefully leave the cluster and stop the agent.', () => import('./commands/leave.ts')],
   event: ['Send a user event to all members.', () => import('./commands/event.ts')],
   query: ['Send a query to members and print their responses.', () => import('./commands/query.ts')],
+  keygen: ['Generate a gossip encryption key.', () => import('./commands/keygen.ts')],
   keyring: ['Manage gossip encryption keys.', () => import('./commands/keyring.ts')],
   'force-leave': ['Change a failed member to the state "left".', () => import('./commands/force-leave.ts')],
   reload: ['Reload the configuration of an agent.', () => import('./commands/reload.ts')],

@@ -242,7 +242,7 @@ export const fileKeys = z.strictObject({
     const exact = bytes.toString('base64').replaceAll('=', '') === value.replaceAll('=', '');
     return exact && gossipKeyBytes.includes(bytes.length)
       ? ''
-      : 'must be 16, 24 or 32 bytes in base64 (`openssl rand -base64 32` makes one)';
+      : 'must be 16, 24 or 32 bytes in base64 (`rollcall keygen` makes one)';
   }).describe('Gossip key.'),
   disable_keyring_file: z
     .boolean()

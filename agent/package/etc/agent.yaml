@@ -12,5 +12,5 @@ retry_join: []
 # Without a private IPv4 address, the address that other members use:
 # advertise_addr: 203.0.113.7
 
-# The gossip key, from `openssl rand -base64 32`, in the file /etc/credstore/rollcall.encrypt:
+# The gossip key, from `rollcall keygen`, in the file /etc/credstore/rollcall.encrypt:
 # encrypt: ${file:/run/credentials/rollcall.service/rollcall.encrypt}

@@ -50,10 +50,7 @@ test.each([
     { client_addr: '127.0.0.1 foo' },
     'error: client_addr: must be IP addresses separated by spaces; "foo" is not one',
   ],
-  [
-    { encrypt: 'abc' },
-    'error: encrypt: must be 16, 24 or 32 bytes in base64 (`openssl rand -base64 32` makes one)',
-  ],
+  [{ encrypt: 'abc' }, 'error: encrypt: must be 16, 24 or 32 bytes in base64 (`rollcall keygen` makes one)'],
   [{ log_level: 'loud' }, 'error: log_level: must be one of trace, debug, info, warn, error, not "loud"'],
   [
     { http_config: { response_headers: { 'X Y': '1' } } },
