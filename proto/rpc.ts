@@ -342,7 +342,7 @@ export interface RpcCalls {
     params: { incident: string; node: string; check: string; by: string; signature: string | null };
     answer: Record<string, never>;
   };
-  /** Outages of many hosts that last now (`server/notify/outage-guard.ts`). Rejects with NO_LEADER while there is none. */
+  /** Outages of many hosts that last now (`server/notify/suppression/outage-guard.ts`). Rejects with NO_LEADER while there is none. */
   'outage.list': { params: Record<string, never>; answer: { scopes: readonly string[] } };
   /** Returns the silence and how many nodes and checks it applies to now. */
   'silence.put': {

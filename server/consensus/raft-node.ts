@@ -16,7 +16,7 @@ import { levelOf } from '../fsm/command-level.ts';
 import { ElapsedTime } from '../fsm/elapsed-time.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
 import type { CommandResult } from '../fsm/outcome.ts';
-import { RecurringSilences } from '../notify/silences.ts';
+import { RecurringSilences } from '../notify/suppression/silences.ts';
 import type { MembershipTarget, Raft } from '../raft/raft.ts';
 import type { RaftStatus, Ready, SoftState, Write } from '../raft/ready.ts';
 import type { RaftLogStore } from '../storage/raft-log-store.ts';

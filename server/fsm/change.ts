@@ -7,7 +7,7 @@ import type { CommandBody, CommandKind } from '../../proto/schema/command.ts';
 import type { EventDraft, HealthEvent } from '../../proto/schema/event.ts';
 import { draftEvent } from '../../proto/schema/event-draft.ts';
 import { commandLevels } from '../../proto/version.ts';
-import { markOf } from '../notify/suppression.ts';
+import { markOf } from '../notify/suppression/suppression.ts';
 import type { Gap } from './offset-gaps.ts';
 import type { State } from './state.ts';
 

@@ -7,7 +7,7 @@ import { assert } from '../../proto/assert.ts';
 import { decode, encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { SavedIndexes } from '../catalog/indexes.ts';
-import { ackKey } from '../notify/acknowledgements.ts';
+import { ackKey } from '../notify/suppression/acknowledgements.ts';
 import { putToken, writtenRows } from './acl-state.ts';
 import { checkLevel } from './command-level.ts';
 import { type EventCount, emptyState, type State, type StateHead, type StateRecord } from './state.ts';

@@ -6,7 +6,7 @@ import type { AutopilotConfig } from '../../proto/schema/command.ts';
 import type { Silence } from '../../proto/schema/silence.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import type { SavedIndexes } from '../catalog/indexes.ts';
-import type { Acknowledgement } from '../notify/acknowledgements.ts';
+import type { Acknowledgement } from '../notify/suppression/acknowledgements.ts';
 import { type AclState, emptyAclState } from './acl-state.ts';
 import { IdempotencyKeys, type StoredResult } from './idempotency.ts';
 import type { Gap } from './offset-gaps.ts';
@@ -63,7 +63,7 @@ export interface NodeExit {
 /** `datacenter NAME` or `tag NAME`. */
 export type OutageScope = string;
 
-/** A large share of a datacenter or tag has failed at once; see `server/notify/outage-guard.ts`. */
+/** A large share of a datacenter or tag has failed at once; see `server/notify/suppression/outage-guard.ts`. */
 export interface Outage {
   readonly scope: OutageScope;
   /** Unix milliseconds. */

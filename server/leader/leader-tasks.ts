@@ -12,7 +12,7 @@ import type { Consensus } from '../consensus/consensus.ts';
 import type { GossipView } from '../gossip-view.ts';
 import { Heartbeat } from '../notify/heartbeat.ts';
 import { type NotifyPorts, NotifyTask } from '../notify/notify-task.ts';
-import type { OutageSettings } from '../notify/outage-guard.ts';
+import type { OutageSettings } from '../notify/suppression/outage-guard.ts';
 import type { SoftState } from '../raft/ready.ts';
 import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import { CursorLeases } from './cursor-leases.ts';

@@ -1,5 +1,5 @@
 /**
- * Writes the beginning and the end of outages (`server/notify/outage-guard.ts`) to the Raft log. It counts new failures in the event log
+ * Writes the beginning and the end of outages (`server/notify/suppression/outage-guard.ts`) to the Raft log. It counts new failures in the event log
  * and looks at the whole catalog only when there are enough of them, or while an outage lasts.
  */
 import { isExpected } from '../../proto/errors.ts';
@@ -16,7 +16,7 @@ import {
   type OutageSettings,
   outageDefaults,
   surveyOutages,
-} from '../notify/outage-guard.ts';
+} from '../notify/suppression/outage-guard.ts';
 
 export interface OutageWatchPorts {
   readonly clock: Clock;

@@ -11,8 +11,10 @@
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { NotifyConfig } from '../../proto/schema/notify.ts';
-import type { Draft, Incident, Now, ReceiverTraits } from './incident.ts';
-import { Incidents } from './incidents.ts';
+import type { Draft, Incident, Now, ReceiverTraits } from './incidents/incident.ts';
+import { Incidents } from './incidents/incidents.ts';
+import { Routing, type Subject } from './incidents/routing.ts';
+import { type Problem, type Transition, transitionOf } from './incidents/transitions.ts';
 import type { Alert, DeliveryResult } from './notification.ts';
 import { type Attempt, Outbox } from './outbox.ts';
 import {
@@ -26,9 +28,7 @@ import {
   type SavedIncident,
   type SavedRecords,
 } from './records.ts';
-import { Routing, type Subject } from './routing.ts';
-import type { Suppression } from './suppression.ts';
-import { type Problem, type Transition, transitionOf } from './transitions.ts';
+import type { Suppression } from './suppression/suppression.ts';
 
 /** The catalog, as notifications need it. */
 export interface HealthView {

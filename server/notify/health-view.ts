@@ -5,9 +5,9 @@ import { labelsOf } from '../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
 import type { State } from '../fsm/state.ts';
 import type { HealthView } from './core.ts';
-import type { Subject } from './routing.ts';
-import { suppressedBy } from './suppression.ts';
-import { type Problem, severityOf, type Transition } from './transitions.ts';
+import type { Subject } from './incidents/routing.ts';
+import { type Problem, severityOf, type Transition } from './incidents/transitions.ts';
+import { suppressedBy } from './suppression/suppression.ts';
 
 export function healthView(state: () => Readonly<State>): HealthView {
   return {

@@ -10,10 +10,10 @@ import type { EventLog } from '../events/event-log.ts';
 import type { State } from '../fsm/state.ts';
 import { NotifyCore } from './core.ts';
 import { healthView } from './health-view.ts';
-import type { Now, ReceiverTraits } from './incident.ts';
+import type { Now, ReceiverTraits } from './incidents/incident.ts';
 import type { Receiver } from './notification.ts';
 import type { Attempt } from './outbox.ts';
-import { notificationOf } from './render.ts';
+import { notificationOf } from './text/render.ts';
 
 export interface NotifyRunPorts {
   readonly clock: Clock;

@@ -13,7 +13,7 @@ import type { GossipView } from '../gossip-view.ts';
 import type { NotificationKind, Receiver } from './notification.ts';
 import type { NotifyPorts } from './notify-task.ts';
 import type { Notice } from './records.ts';
-import { notificationOf } from './render.ts';
+import { notificationOf } from './text/render.ts';
 
 export interface QuorumAlarmPorts {
   readonly notify: NotifyPorts;

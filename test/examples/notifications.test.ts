@@ -6,7 +6,7 @@ import { toPlain } from '../../agent/config/sources/source-tree.ts';
 import { validateSettings } from '../../agent/config/validate.ts';
 import { notificationPlaceholders } from '../../proto/schema/notify-placeholders.ts';
 import { receiverTypes } from '../../proto/schema/notify-receivers.ts';
-import { toJson } from '../../server/notify/receivers/notification-json.ts';
+import { toJson } from '../../server/notify/receivers/common/notification-json.ts';
 import { firing } from '../server/notify/receivers/notifications.ts';
 
 const text = readFileSync(new URL('../../docs/notifications.md', import.meta.url), 'utf8');

@@ -6,7 +6,12 @@ import type { ReceiverConfig } from '../../../proto/schema/notify-receivers.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
 import { makeReceiver } from '../../../server/notify/receivers/index.ts';
-import { type Content, renderText, renderTitle, type Templates } from '../../../server/notify/templates.ts';
+import {
+  type Content,
+  renderText,
+  renderTitle,
+  type Templates,
+} from '../../../server/notify/text/templates.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import { toPlain, valueAt } from '../../config/sources/source-tree.ts';

@@ -1,5 +1,5 @@
 /** Stores who has acknowledged which failure, and the key that signs the links in notifications. */
-import { ackKey } from '../../notify/acknowledgements.ts';
+import { ackKey } from '../../notify/suppression/acknowledgements.ts';
 import type { Body, Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 

@@ -1,5 +1,5 @@
-/** Outages of a large share of a datacenter or tag, as `server/notify/outage-guard.ts` detects them. */
-import { outagesMax } from '../../notify/outage-guard.ts';
+/** Outages of a large share of a datacenter or tag, as `server/notify/suppression/outage-guard.ts` detects them. */
+import { outagesMax } from '../../notify/suppression/outage-guard.ts';
 import type { Body, Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 

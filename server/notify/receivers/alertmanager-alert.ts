@@ -1,6 +1,6 @@
 /** Converts notifications to alerts of Alertmanager's API v2. */
 import type { Notification } from '../notification.ts';
-import { phaseOf } from './phase.ts';
+import { phaseOf } from './common/phase.ts';
 
 /** Alertmanager ends an alert that was not posted for this time. Without a quorum, the servers post nothing. */
 const expiryMs = 1_800_000;

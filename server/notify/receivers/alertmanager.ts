@@ -7,7 +7,7 @@ import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { alertsOf, type KnownAlert, type PostableAlert, withKnown } from './alertmanager-alert.ts';
-import { type HttpOptions, post, request } from './http-post.ts';
+import { type HttpOptions, post, request } from './common/http-post.ts';
 import type { MakeReceiver } from './ports.ts';
 
 const refreshMs = 60_000;

@@ -1,6 +1,6 @@
 /** Text and HTML of a mail. */
 import type { Notification } from '../notification.ts';
-import { phaseOf } from './phase.ts';
+import { phaseOf } from './common/phase.ts';
 
 const colors = { critical: '#b00000', warning: '#a06000', info: '#205080' } as const;
 const resolvedColor = '#207030';

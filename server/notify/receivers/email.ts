@@ -4,12 +4,12 @@ import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
 import { parseAddress } from '../../../proto/text/address.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
-import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './common-settings.ts';
-import { connectionReason } from './connection-reason.ts';
+import { connectionReason } from './common/connection-reason.ts';
+import { oneLine } from './common/one-line.ts';
+import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './common/settings.ts';
+import { shortened } from './common/shortened.ts';
 import { mailBody } from './email-body.ts';
-import { oneLine } from './one-line.ts';
 import type { MakeReceiver, ReceiverPorts } from './ports.ts';
-import { shortened } from './shortened.ts';
 
 const loadNodemailer = lazyImport(() => import('nodemailer'));
 

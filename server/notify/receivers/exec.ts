@@ -1,9 +1,9 @@
 /** Runs a program for each notification, with JSON on standard input. Exit code 0 means delivered. */
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
-import { timeoutMsOf } from './common-settings.ts';
-import { toJson } from './notification-json.ts';
-import { oneLine } from './one-line.ts';
+import { toJson } from './common/notification-json.ts';
+import { oneLine } from './common/one-line.ts';
+import { timeoutMsOf } from './common/settings.ts';
 import type { MakeReceiver } from './ports.ts';
 
 const killAfterMs = 2_000;

@@ -3,12 +3,12 @@ import { messageOf } from '../../../proto/errors.ts';
 import type { ReceiverConfig, ReceiverType } from '../../../proto/schema/notify-receivers.ts';
 import type { DeliveryResult, Receiver } from '../notification.ts';
 import { alertmanager } from './alertmanager.ts';
+import { redact, secretsOf } from './common/redact.ts';
 import { email } from './email.ts';
 import { exec } from './exec.ts';
 import { ntfy } from './ntfy.ts';
 import { pagerduty } from './pagerduty.ts';
 import type { MakeReceiver, ReceiverPorts } from './ports.ts';
-import { redact, secretsOf } from './redact.ts';
 import { slack } from './slack.ts';
 import { webhook } from './webhook.ts';
 

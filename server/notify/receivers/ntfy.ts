@@ -2,10 +2,10 @@
 import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { Notification } from '../notification.ts';
-import { type Message, post } from './http-post.ts';
-import type { Answer } from './http-result.ts';
-import { oneLineOfPage, truncated, truncatedBytes } from './one-line.ts';
-import { phaseOf } from './phase.ts';
+import { type Message, post } from './common/http-post.ts';
+import type { Answer } from './common/http-result.ts';
+import { oneLineOfPage, truncated, truncatedBytes } from './common/one-line.ts';
+import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './ports.ts';
 
 /** ntfy turns a message of more than 4,096 bytes into an attachment, or rejects it. */

@@ -1,10 +1,10 @@
 /** PagerDuty's Events API v2. Each incident is an alert with the same `dedup_key` from its start to its end. */
 import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
 import type { Notification } from '../notification.ts';
-import { type Message, post } from './http-post.ts';
-import { toJson } from './notification-json.ts';
-import { truncated } from './one-line.ts';
-import { phaseOf } from './phase.ts';
+import { type Message, post } from './common/http-post.ts';
+import { toJson } from './common/notification-json.ts';
+import { truncated } from './common/one-line.ts';
+import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './ports.ts';
 
 const defaultUrl = 'https://events.pagerduty.com/v2/enqueue';

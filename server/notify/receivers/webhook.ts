@@ -5,8 +5,8 @@
 import { createHmac } from 'node:crypto';
 import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
 import type { Notification } from '../notification.ts';
-import { type Message, post } from './http-post.ts';
-import { toJson } from './notification-json.ts';
+import { type Message, post } from './common/http-post.ts';
+import { toJson } from './common/notification-json.ts';
 import type { MakeReceiver } from './ports.ts';
 
 export const webhook: MakeReceiver<'webhook'> = (config, ports) => ({

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { State } from '../../fsm/state.ts';
-import { type AckTarget, isSigned } from '../../notify/acknowledgements.ts';
+import { type AckTarget, isSigned } from '../../notify/suppression/acknowledgements.ts';
 import type { MethodContext } from './context.ts';
 import { onLeader } from './on-leader.ts';
 

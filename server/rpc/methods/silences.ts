@@ -8,8 +8,8 @@ import { type SilenceMatch, silenceDraft } from '../../../proto/schema/silence.t
 import { parseCron } from '../../../proto/text/cron.ts';
 import { isReservedCheck } from '../../fsm/reserved-rows.ts';
 import type { State } from '../../fsm/state.ts';
-import { matchesTarget, statusOf } from '../../notify/silences.ts';
-import { targetOf } from '../../notify/suppression.ts';
+import { matchesTarget, statusOf } from '../../notify/suppression/silences.ts';
+import { targetOf } from '../../notify/suppression/suppression.ts';
 import type { MethodContext } from './context.ts';
 import { onLeader } from './on-leader.ts';
 

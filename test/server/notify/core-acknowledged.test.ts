@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { suppressedBy } from '../../../server/notify/suppression.ts';
+import { suppressedBy } from '../../../server/notify/suppression/suppression.ts';
 import { CoreHarness } from './core-harness.ts';
 import { webhook } from './receivers.ts';
 

@@ -3,10 +3,10 @@ import type { NotifySettings } from '../../../proto/schema/notify.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify.ts';
 import { NotifyCore } from '../../../server/notify/core.ts';
 import { healthView } from '../../../server/notify/health-view.ts';
-import type { ReceiverTraits } from '../../../server/notify/incident.ts';
+import type { ReceiverTraits } from '../../../server/notify/incidents/incident.ts';
 import type { Alert, DeliveryResult } from '../../../server/notify/notification.ts';
 import type { Notice } from '../../../server/notify/records.ts';
-import type { Suppression } from '../../../server/notify/suppression.ts';
+import type { Suppression } from '../../../server/notify/suppression/suppression.ts';
 import { checkOf, FsmHarness } from '../fsm-harness.ts';
 
 const delivered: DeliveryResult = { kind: 'delivered', detail: 'ok' };

@@ -4,8 +4,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { transitionOf } from '../../../server/notify/incidents/transitions.ts';
 import type { Notification } from '../../../server/notify/notification.ts';
-import { transitionOf } from '../../../server/notify/transitions.ts';
 import type { Violations } from './violations.ts';
 
 interface Arrival {

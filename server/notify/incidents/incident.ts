@@ -3,11 +3,11 @@
  *
  *     problem ──▶ lasts for `delay` ──▶ not silenced ──▶ `group_wait` ──▶ firing ──▶ … repeat … ──▶ resolved
  */
-import type { Severity } from '../../proto/schema/notify.ts';
-import { type Alert, alertsMax, type NotificationKind } from './notification.ts';
-import type { SavedIncident } from './records.ts';
+import type { Severity } from '../../../proto/schema/notify.ts';
+import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
+import type { SavedIncident } from '../records.ts';
+import type { Suppression } from '../suppression/suppression.ts';
 import type { Target } from './routing.ts';
-import type { Suppression } from './suppression.ts';
 
 /** The time of the cluster for deadlines, and Unix milliseconds for people. */
 export interface Now {

@@ -2,11 +2,11 @@
  * Detects that a large share of a datacenter, or of the services with one tag, has failed within a short time. That is one problem and
  * not hundreds: it is notified once, and nothing is deregistered automatically while it lasts.
  */
-import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
-import { serfHealth } from '../../proto/schema/constants.ts';
-import type { Catalog } from '../catalog/catalog.ts';
-import type { NodeExit, Outage, OutageScope, State } from '../fsm/state.ts';
-import type { Alert } from './notification.ts';
+import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
+import type { Catalog } from '../../catalog/catalog.ts';
+import type { NodeExit, Outage, OutageScope, State } from '../../fsm/state.ts';
+import type { Alert } from '../notification.ts';
 
 export interface OutageSettings {
   /** From this share on, from 0 to 1. */

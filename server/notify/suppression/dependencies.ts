@@ -1,7 +1,7 @@
 /** Whether a failure is the consequence of another one, according to `depends_on`. */
-import type { CheckRow } from '../../proto/schema/catalog.ts';
-import { type Dependency, dependenciesOf } from '../../proto/schema/check-labels.ts';
-import type { Catalog } from '../catalog/catalog.ts';
+import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
+import type { Catalog } from '../../catalog/catalog.ts';
 
 /** Key in the metadata of a node: names of nodes that it depends on, separated by commas. */
 export const nodeDependenciesKey = 'depends_on';

@@ -1,6 +1,6 @@
 /** Which receivers are told about a problem, and how. */
-import type { NotifyConfig, RouteConfig, RouteMatch, Severity } from '../../proto/schema/notify.ts';
-import { matchesGlob } from '../../proto/text/glob.ts';
+import type { NotifyConfig, RouteConfig, RouteMatch, Severity } from '../../../proto/schema/notify.ts';
+import { matchesGlob } from '../../../proto/text/glob.ts';
 
 /** What routes can select of a node, or of a check. Texts are '' and lists empty where there is nothing. */
 export interface Subject {

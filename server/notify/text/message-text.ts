@@ -1,5 +1,5 @@
 /** What notifications say about their alerts. */
-import type { Alert, Notification } from './notification.ts';
+import type { Alert, Notification } from '../notification.ts';
 
 /** What is known before title and text are made. */
 export type Content = Omit<Notification, 'key' | 'title' | 'text'>;

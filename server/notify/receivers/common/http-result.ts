@@ -1,5 +1,5 @@
 /** What an HTTP answer means for a notification. */
-import type { DeliveryResult } from '../notification.ts';
+import type { DeliveryResult } from '../../notification.ts';
 import { oneLineOfPage } from './one-line.ts';
 
 export interface Answer {

@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Silence } from '../../../proto/schema/silence.ts';
-import { activeUntil, matchesTarget, RecurringSilences, statusOf } from '../../../server/notify/silences.ts';
+import type { Silence } from '../../../../proto/schema/silence.ts';
+import {
+  activeUntil,
+  matchesTarget,
+  RecurringSilences,
+  statusOf,
+} from '../../../../server/notify/suppression/silences.ts';
 
 const hourMs = 3_600_000;
 const any = { node: '', service: '', check: '', tag: '', labels: {} };

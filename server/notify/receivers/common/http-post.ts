@@ -1,11 +1,11 @@
 /** Sends notifications by HTTP. */
-import { NetworkError } from '../../../proto/check-ports.ts';
-import type { ReceiverConfig } from '../../../proto/schema/notify-receivers.ts';
-import type { DeliveryResult, Notification } from '../notification.ts';
-import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './common-settings.ts';
+import { NetworkError } from '../../../../proto/check-ports.ts';
+import type { ReceiverConfig } from '../../../../proto/schema/notify-receivers.ts';
+import type { DeliveryResult, Notification } from '../../notification.ts';
+import type { ReceiverPorts } from '../ports.ts';
 import { connectionReason } from './connection-reason.ts';
 import { type Answer, resultOf } from './http-result.ts';
-import type { ReceiverPorts } from './ports.ts';
+import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './settings.ts';
 import { shortened } from './shortened.ts';
 
 export interface Message {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { notifyConfigOf } from '../../../proto/schema/notify.ts';
-import { isSigned } from '../../../server/notify/acknowledgements.ts';
-import { notificationOf } from '../../../server/notify/render.ts';
-import { CoreHarness } from './core-harness.ts';
-import { webhook } from './receivers.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify.ts';
+import { isSigned } from '../../../../server/notify/suppression/acknowledgements.ts';
+import { notificationOf } from '../../../../server/notify/text/render.ts';
+import { CoreHarness } from '../core-harness.ts';
+import { webhook } from '../receivers.ts';
 
 test('a notification has a link that acknowledges its incident, unless that is over', () => {
   const settings = { page_url: 'https://page.example', receivers: [webhook('ops')] };

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
-import { outageDefaults, outageOf, surveyOutages } from '../../../server/notify/outage-guard.ts';
-import { checkOf, FsmHarness, put, serviceOf } from '../fsm-harness.ts';
+import {
+  outageDefaults,
+  outageOf,
+  surveyOutages,
+} from '../../../../server/notify/suppression/outage-guard.ts';
+import { checkOf, FsmHarness, put, serviceOf } from '../../fsm-harness.ts';
 
 class Fleet extends FsmHarness {
   readonly #revisions = new Map<string, number>();

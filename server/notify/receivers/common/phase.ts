@@ -1,5 +1,5 @@
 /** What a notification means for a receiver that keeps a state per incident. */
-import type { NotificationKind } from '../notification.ts';
+import type { NotificationKind } from '../../notification.ts';
 
 export type Phase = 'firing' | 'acknowledged' | 'resolved';
 

@@ -1,8 +1,8 @@
 /** What an event means for notifications: a problem has started or changed, or it has ended. */
-import { serfHealth } from '../../proto/schema/constants.ts';
-import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { Severity } from '../../proto/schema/notify.ts';
-import { evidenceSentence } from './evidence-sentence.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { Severity } from '../../../proto/schema/notify.ts';
+import { evidenceSentence } from '../text/evidence-sentence.ts';
 
 export type Transition =
   | {

@@ -2,14 +2,14 @@
  * Why nobody is notified of an alert at this time. The events are in the log in any case, and somebody who was told of a failure is also
  * told of its end.
  */
-import { labelsOf } from '../../proto/schema/check-labels.ts';
-import { nodeMaintenance, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
-import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { Silence } from '../../proto/schema/silence.ts';
-import type { State } from '../fsm/state.ts';
+import { labelsOf } from '../../../proto/schema/check-labels.ts';
+import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { Silence } from '../../../proto/schema/silence.ts';
+import type { State } from '../../fsm/state.ts';
+import type { Alert } from '../notification.ts';
 import { ackKey } from './acknowledgements.ts';
 import { causeOf, type Failure } from './dependencies.ts';
-import type { Alert } from './notification.ts';
 import { activeUntil, matchesTarget, type Target } from './silences.ts';
 
 export interface Suppression {

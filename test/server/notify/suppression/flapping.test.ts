@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { type Flap, percentOf, steadyAtMs, updateFlap } from '../../../server/notify/flapping.ts';
+import {
+  type Flap,
+  percentOf,
+  steadyAtMs,
+  updateFlap,
+} from '../../../../server/notify/suppression/flapping.ts';
 
 const startMs = Date.parse('2026-12-21T03:00:00Z');
 const minuteMs = 60_000;

@@ -1,9 +1,10 @@
 /**
  * The open incidents of all receivers. Only those that were told are saved: a new leader finds the other problems in the catalog.
  */
+
+import type { Alert } from '../notification.ts';
+import type { SavedIncident } from '../records.ts';
 import { Incident, type IncidentPorts, type Now, type ProblemEnd, type ReceiverTraits } from './incident.ts';
-import type { Alert } from './notification.ts';
-import type { SavedIncident } from './records.ts';
 import { groupOf, type Routing, type Subject, type Target } from './routing.ts';
 import { type Problem, severityOf, type Transition } from './transitions.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { OwnCheck } from '../../../proto/schema/catalog.ts';
-import { type Dependency, withLabels } from '../../../proto/schema/check-labels.ts';
-import { suppressedBy } from '../../../server/notify/suppression.ts';
-import { checkOf, FsmHarness, identityOf, put, serviceOf } from '../fsm-harness.ts';
+import type { OwnCheck } from '../../../../proto/schema/catalog.ts';
+import { type Dependency, withLabels } from '../../../../proto/schema/check-labels.ts';
+import { suppressedBy } from '../../../../server/notify/suppression/suppression.ts';
+import { checkOf, FsmHarness, identityOf, put, serviceOf } from '../../fsm-harness.ts';
 
 const any = { node: '', service: '', check: '', tag: '', labels: {} };
 

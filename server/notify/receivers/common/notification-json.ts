@@ -1,5 +1,5 @@
 /** The JSON that webhooks and programs get. Its keys are written as those of events. */
-import type { Alert, Notification } from '../notification.ts';
+import type { Alert, Notification } from '../../notification.ts';
 
 export function toJson(notification: Notification) {
   return {

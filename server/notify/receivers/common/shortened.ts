@@ -1,5 +1,5 @@
 /** The notification with less text, for a receiver that has answered that it is too large. */
-import type { Notification } from '../notification.ts';
+import type { Notification } from '../../notification.ts';
 import { truncated } from './one-line.ts';
 
 const textCharsMax = 1_000;

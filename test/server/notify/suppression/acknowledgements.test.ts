@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { RpcPeer } from '../../../proto/rpc.ts';
-import { acknowledgementsMax } from '../../../server/fsm/commands/acknowledgements.ts';
-import { encodeState, StateBuilder, viewState } from '../../../server/fsm/snapshot.ts';
-import { ackUrl, isSigned } from '../../../server/notify/acknowledgements.ts';
-import { suppressedBy } from '../../../server/notify/suppression.ts';
-import { TestCluster, until } from '../cluster.ts';
-import { checkOf, FsmHarness, put, turned } from '../fsm-harness.ts';
+import type { RpcPeer } from '../../../../proto/rpc.ts';
+import { acknowledgementsMax } from '../../../../server/fsm/commands/acknowledgements.ts';
+import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
+import { ackUrl, isSigned } from '../../../../server/notify/suppression/acknowledgements.ts';
+import { suppressedBy } from '../../../../server/notify/suppression/suppression.ts';
+import { TestCluster, until } from '../../cluster.ts';
+import { checkOf, FsmHarness, put, turned } from '../../fsm-harness.ts';
 
 function why({ fsm, timeMs }: FsmHarness, offset: number, incident = ''): string | null {
   const alert = { node: 'web-1', check: 'http', service: '', name: '', labels: {}, offset, incident };

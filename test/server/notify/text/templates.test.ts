@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { findTemplateError } from '../../../proto/schema/notify-placeholders.ts';
-import type { Alert } from '../../../server/notify/notification.ts';
-import { type Content, renderText, renderTitle } from '../../../server/notify/templates.ts';
+import { findTemplateError } from '../../../../proto/schema/notify-placeholders.ts';
+import type { Alert } from '../../../../server/notify/notification.ts';
+import { type Content, renderText, renderTitle } from '../../../../server/notify/text/templates.ts';
 
 const startMs = Date.parse('2026-12-21T03:12:00Z');
 const atMs = Date.parse('2026-12-21T03:24:10Z');
