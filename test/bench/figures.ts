@@ -27,9 +27,19 @@ export function ratioLine(what: string, ours: number, peers: number, atMost: num
 
 /** CPU time of a process and its threads since its start. */
 export function cpuMs(pid: number): number {
+  return userAndSystemMs(pid, 11);
+}
+
+/** CPU time of the child processes that have ended. */
+export function childrenCpuMs(pid: number): number {
+  return userAndSystemMs(pid, 13);
+}
+
+/** `field` counts from the one after the name of the program in /proc/PID/stat. */
+function userAndSystemMs(pid: number, field: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * tickMs;
+  return (Number(fields[field]) + Number(fields[field + 1])) * tickMs;
 }
 
 export function rssMiB(pid: number): number {

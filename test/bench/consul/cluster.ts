@@ -1,0 +1,158 @@
+/**
+ * A cluster of rollcall and one of Consul with the same configuration, for the benchmarks of this folder. `CONSUL` is the path of the
+ * program; the default is the `consul` in PATH. `.ci/install-consul` gets version 1.8.7.
+ */
+import { spawnSync } from 'node:child_process';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { machineLine, median } from '../figures.ts';
+import { Program, until } from '../program.ts';
+import type { LoadResult } from '../raw-client.ts';
+import { nodeFlagsOfService } from '../service-flags.ts';
+
+const rollcall = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
+const consul = process.env.CONSUL ?? 'consul';
+const servers = 3;
+const portsPerAgent = 3;
+
+export const host = '127.0.0.1';
+
+export interface Agent {
+  readonly program: Program;
+  /** Port of the HTTP API. */
+  readonly port: number;
+}
+
+export class Cluster {
+  readonly name: 'rollcall' | 'consul';
+  readonly #folder: string;
+  readonly #firstPort: number;
+  readonly #agents: Agent[] = [];
+
+  constructor(name: Cluster['name'], folder: string, firstPort: number) {
+    this.name = name;
+    this.#folder = folder;
+    this.#firstPort = firstPort;
+  }
+
+  get clients(): readonly Agent[] {
+    return this.#agents.slice(servers);
+  }
+
+  /** Starts three servers and three client agents. */
+  async start(): Promise<void> {
+    for (let count = 0; count < servers; count++) await this.#spawn(true);
+    for (let count = 0; count < 3; count++) await this.addClient();
+  }
+
+  /** Resolves when the new client agent is in the catalog. Those of rollcall have the Node.js flags of the systemd unit. */
+  async addClient(): Promise<Agent> {
+    const agent = await this.#spawn(false);
+    await until(`an agent of ${this.name} has joined`, async () => {
+      const response = await fetch(`http://${host}:${this.#firstPort}/v1/catalog/node/n${agent.port}`);
+      return (await response.json()) ?? undefined;
+    });
+    return agent;
+  }
+
+  leader(): Promise<Agent> {
+    return until(`${this.name} has a leader`, async () => {
+      const address = await (await fetch(`http://${host}:${this.#firstPort}/v1/status/leader`)).json();
+      return this.#agents.find(({ port }) => address === `${host}:${port + 2}`);
+    });
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#agents.map(({ program }) => program.stop()));
+  }
+
+  async #spawn(server: boolean): Promise<Agent> {
+    const port = this.#firstPort + portsPerAgent * this.#agents.length;
+    const isConsul = this.name === 'consul';
+    const file = join(this.#folder, `${port}.json`);
+    const config = {
+      node_name: `n${port}`,
+      data_dir: join(this.#folder, `${port}`),
+      ...(server ? { server, bootstrap_expect: servers } : {}),
+      bind_addr: host,
+      ports: { http: port, serf_lan: port + 1, server: port + 2, dns: -1, ...(isConsul && { serf_wan: -1 }) },
+      retry_join: [`${host}:${this.#firstPort + 1}`],
+      retry_interval: '1s',
+      log_level: 'error',
+      limits: { http_max_conns_per_client: 15_000 },
+      ...(isConsul && { disable_update_check: true }),
+    };
+    await writeFile(file, JSON.stringify(config));
+    const program = isConsul
+      ? new Program(consul, ['agent', `-config-file=${file}`])
+      : new Program(process.execPath, [
+          ...(server ? [] : nodeFlagsOfService()),
+          rollcall,
+          'agent',
+          '-c',
+          file,
+        ]);
+    this.#agents.push({ program, port });
+    return { program, port };
+  }
+}
+
+/** Runs a benchmark with both clusters, rollcall first. Without Consul, it only prints the reason. */
+export async function withClusters(run: (clusters: readonly Cluster[]) => Promise<void>): Promise<void> {
+  const version = spawnSync(consul, ['version'], { encoding: 'utf8' });
+  if (version.status !== 0) {
+    console.log(`skipped: ${consul} cannot be run; set CONSUL to the path of a Consul binary`);
+    return;
+  }
+  console.log(`${version.stdout.split('\n')[0]}, ${machineLine()}`);
+  const folder = await mkdtemp(join(tmpdir(), 'rollcall-bench-'));
+  const clusters = [new Cluster('rollcall', folder, 17_000), new Cluster('consul', folder, 18_000)];
+  try {
+    for (const cluster of clusters) await cluster.start();
+    await run(clusters);
+  } finally {
+    await Promise.all(clusters.map((cluster) => cluster.stop()));
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** Measures the clusters in turn. Returns the results of all rounds for each cluster. */
+export async function alternate<T>(
+  clusters: readonly Cluster[],
+  rounds: number,
+  measure: (cluster: Cluster) => Promise<T>,
+): Promise<T[][]> {
+  const results = clusters.map((): T[] => []);
+  for (let round = 0; round < rounds; round++) {
+    for (const [at, cluster] of clusters.entries()) results[at]!.push(await measure(cluster));
+  }
+  return results;
+}
+
+/** Rejects unless the response has status 200. */
+export async function put({ port }: Agent, path: string, body: unknown): Promise<void> {
+  const response = await fetch(`http://${host}:${port}${path}`, {
+    method: 'PUT',
+    body: JSON.stringify(body),
+  });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`${path}: ${response.status} ${text}`);
+}
+
+/** Prints the medians of rollcall and Consul, and their ratio. */
+export function printRatio(what: string, unit: string, values: readonly (readonly number[])[]): void {
+  const [own = 0, peer = 0] = values.map(median);
+  const format = (value: number) => `${Number(value.toPrecision(3))}${unit}`;
+  console.log(`${what}: rollcall ${format(own)}, consul ${format(peer)}, ratio ${(own / peer).toFixed(2)}`);
+}
+
+export function printLoad(what: string, results: readonly (readonly LoadResult[])[]): void {
+  const column = (key: keyof LoadResult) => results.map((rounds) => rounds.map((result) => result[key]));
+  printRatio(what, '/s', column('perSecond'));
+  printRatio(`${what}, p99`, ' ms', column('p99Ms'));
+  if (results.flat().some(({ failures }) => failures > 0)) {
+    console.log(`${what}: failed requests of rollcall and Consul: ${JSON.stringify(column('failures'))}`);
+  }
+}
