@@ -1,12 +1,12 @@
-/** The real command line of Consul as a client of an agent. Skipped without `consul`, which Debian 12 does not have. */
+/** The real command line of Consul as a client of an agent. `.ci/install-consul` gets the program. */
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type TestAgent, TestFleet } from '../e2e/agents.ts';
-import { findProgram } from '../peers.ts';
+import { describeWithPeers, findProgram } from '../peers.ts';
 
 const program = findProgram('consul');
 
-describe.skipIf(program === undefined)('the command line of Consul', () => {
+describeWithPeers('the command line of Consul', ['consul'], () => {
   let fleet: TestFleet;
   let server: TestAgent;
 

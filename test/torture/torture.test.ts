@@ -231,36 +231,40 @@ test('the checks of a healthy service are passing all the time', () => {
 
 const minutes = Number(process.env.ROLLCALL_TORTURE_MINUTES ?? 0);
 
-test.runIf(minutes > 0)(
-  `memory and open files do not grow in ${minutes} minutes`,
-  async () => {
-    const targets = await Promise.all(servers.map(([, keys]) => keys()));
-    const round = () =>
-      Promise.all([
-        ...badScripts.map((script, index) => run(`script-${index}`, definitionKeys(script, sleepDuration()))),
-        ...targets.map((keys, index) => run(`server-${index}`, { ...keys, timeout: '300ms' })),
-      ]);
-    const end = Date.now() + minutes * 60_000;
-    const warmEnd = Date.now() + Math.min(60_000, minutes * 15_000);
-    while (Date.now() < warmEnd) await round();
-    const before = { rss: process.memoryUsage.rss(), files: openFiles() };
-    reports.length = 0;
-    while (Date.now() < end) {
-      await round();
-      // One round has too few runs of the healthy checks.
-      if (reports.length < 60 * (healthyChecks + badScripts.length + servers.length)) continue;
-      expectHealthyChecks();
-      // At most one run in ten may be late, because the machine may stop for a moment.
-      const late = reports.filter(({ startDelayMs }) => startDelayMs >= 500);
-      expect(late.length).toBeLessThanOrEqual(reports.length / 10);
+// The long run is no part of the suite, so it is not reported as skipped.
+if (minutes > 0)
+  test(
+    `memory and open files do not grow in ${minutes} minutes`,
+    async () => {
+      const targets = await Promise.all(servers.map(([, keys]) => keys()));
+      const round = () =>
+        Promise.all([
+          ...badScripts.map((script, index) =>
+            run(`script-${index}`, definitionKeys(script, sleepDuration())),
+          ),
+          ...targets.map((keys, index) => run(`server-${index}`, { ...keys, timeout: '300ms' })),
+        ]);
+      const end = Date.now() + minutes * 60_000;
+      const warmEnd = Date.now() + Math.min(60_000, minutes * 15_000);
+      while (Date.now() < warmEnd) await round();
+      const before = { rss: process.memoryUsage.rss(), files: openFiles() };
       reports.length = 0;
-    }
-    await sandbox.killOrphans();
-    console.log(
-      `rss ${before.rss} → ${process.memoryUsage.rss()}, descriptors ${before.files} → ${openFiles()}`,
-    );
-    expect(process.memoryUsage.rss()).toBeLessThan(before.rss * 1.1 + 16_777_216);
-    expect(openFiles()).toBeLessThanOrEqual(before.files + 2 * healthyChecks);
-  },
-  (minutes + 2) * 60_000,
-);
+      while (Date.now() < end) {
+        await round();
+        // One round has too few runs of the healthy checks.
+        if (reports.length < 60 * (healthyChecks + badScripts.length + servers.length)) continue;
+        expectHealthyChecks();
+        // At most one run in ten may be late, because the machine may stop for a moment.
+        const late = reports.filter(({ startDelayMs }) => startDelayMs >= 500);
+        expect(late.length).toBeLessThanOrEqual(reports.length / 10);
+        reports.length = 0;
+      }
+      await sandbox.killOrphans();
+      console.log(
+        `rss ${before.rss} → ${process.memoryUsage.rss()}, descriptors ${before.files} → ${openFiles()}`,
+      );
+      expect(process.memoryUsage.rss()).toBeLessThan(before.rss * 1.1 + 16_777_216);
+      expect(openFiles()).toBeLessThanOrEqual(before.files + 2 * healthyChecks);
+    },
+    (minutes + 2) * 60_000,
+  );
