@@ -1,17 +1,22 @@
 /**
- * Delays appends without entries. They only carry the commit index, and the next append with entries carries it too, so they
- * are dropped when one follows. Under load this halves the messages between servers.
+ * Under load, delays appends without entries. They only carry the commit index, and the next append with entries carries it too, so
+ * they are dropped when one follows. This halves the messages between servers. The commit of a single write is not delayed, because
+ * subscribers and blocking queries at the followers wait for it.
  */
 import type { Clock, Timer } from '../../proto/ports.ts';
 import type { RaftMessage, ServerId } from '../../proto/raft.ts';
 
 /** Roughly the time after which a client sends its next write. */
 const delayMs = 5;
+/** Two appends with entries within this time count as load. */
+const loadMs = 20;
 
 export class AppendCoalescer {
   readonly #clock: Clock;
   readonly #send: (to: ServerId, messages: readonly RaftMessage[]) => void;
   readonly #held = new Map<ServerId, RaftMessage>();
+  /** The last append with entries to each follower. */
+  readonly #lastEntries = new Map<ServerId, { readonly sentMs: number; readonly isLoad: boolean }>();
   #timer: Timer | null = null;
 
   constructor(clock: Clock, send: (to: ServerId, messages: readonly RaftMessage[]) => void) {
@@ -19,15 +24,20 @@ export class AppendCoalescer {
     this.#send = send;
   }
 
-  /** Sends the batch at once, unless all of it is appends without entries. */
+  /** Sends the batch at once, unless there is load and all of it is appends without entries. */
   send(to: ServerId, batch: readonly RaftMessage[]): void {
     const newest = batch.at(-1);
-    if (newest !== undefined && batch.every(isEmpty)) {
+    const last = this.#lastEntries.get(to);
+    if (last?.isLoad && newest !== undefined && batch.every(isEmpty)) {
       this.#held.set(to, newest);
       this.#timer ??= this.#clock.after(delayMs, () => this.#sendHeld());
       return;
     }
     if (batch.some(({ type }) => type === 'append')) this.#held.delete(to);
+    if (batch.some((message) => message.type === 'append' && !isEmpty(message))) {
+      const sentMs = this.#clock.nowMs();
+      this.#lastEntries.set(to, { sentMs, isLoad: last !== undefined && sentMs - last.sentMs < loadMs });
+    }
     this.#send(to, batch);
   }
 
@@ -36,6 +46,7 @@ export class AppendCoalescer {
     this.#timer?.cancel();
     this.#timer = null;
     this.#held.clear();
+    this.#lastEntries.clear();
   }
 
   #sendHeld(): void {

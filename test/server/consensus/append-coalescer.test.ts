@@ -24,9 +24,19 @@ beforeEach(() => {
   clock = new VirtualClock();
   sent = [];
   appends = new AppendCoalescer(clock, (to, batch) => sent.push(`${to}: ${batch.map(describe).join(', ')}`));
+  // Each test starts under load.
+  for (const to of ['b', 'c', 'b', 'c']) appends.send(to, [append(3, 1)]);
+  sent = [];
 });
 
-test('an append without entries is delayed, and only the newest one is sent', () => {
+test('the commit of a single write is sent at once', () => {
+  clock.runFor(100);
+  appends.send('b', [append(4, 1)]);
+  appends.send('b', [append(5)]);
+  expect(sent).toEqual(['b: 1 up to 4', 'b: 0 up to 5']);
+});
+
+test('under load, an append without entries is delayed, and only the newest one is sent', () => {
   appends.send('b', [append(4)]);
   appends.send('c', [append(4)]);
   appends.send('b', [append(5)]);
