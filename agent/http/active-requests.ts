@@ -1,6 +1,9 @@
 /** Requests without a complete response: blocking queries and streams have to end when the agent stops. */
 import type { ServerResponse } from 'node:http';
 
+/** The default reason of `abort()` is a new exception, whose stack trace costs more than the response to a blocking query. */
+const closed = new DOMException('the response is closed', 'AbortError');
+
 export class ActiveRequests {
   /** Only counted: a collection of all responses makes garbage collection expensive under load. */
   #count = 0;
@@ -25,7 +28,7 @@ export class ActiveRequests {
       this.#aborts.add(abort);
       response.once('close', () => {
         this.#aborts.delete(abort);
-        abort.abort();
+        abort.abort(closed);
       });
     }
     return abort.signal;
