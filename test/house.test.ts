@@ -78,6 +78,15 @@ test('a package is imported in its own folder only', () => {
   expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
 });
 
+test('paths from import.meta.url are also right in the bundle, which is one folder below agent/', () => {
+  const wrong = [...texts].filter(
+    ([path, text]) =>
+      /, import\.meta\.url\)|import\.meta\.(dir|file)name/.test(text) &&
+      (!/^agent\/[^/]+\/[^/]+$/.test(path) || /new URL\(['`]\.\//.test(text)),
+  );
+  expect(wrong.map(([path]) => path)).toEqual([]);
+});
+
 test.each([
   ['no I/O', /^import (?!\{ isIP\w*(, isIP\w*)* \}).* from 'node:(?!crypto')/m],
   ['no clock', /\b(Date\.now|performance\.now|new Date\(\))/],

@@ -27,7 +27,7 @@ const answerBytesMax = 1024 * 1024 * 1024;
  * The compiled program is needed for the child process. Without it, as in tests, the configuration is loaded
  * in this process.
  */
-const child = fileURLToPath(new URL('./child-main.js', import.meta.url));
+const child = fileURLToPath(new URL('../config/child-main.js', import.meta.url));
 const canRunChild = import.meta.url.endsWith('.js');
 
 /**

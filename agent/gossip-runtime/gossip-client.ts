@@ -92,7 +92,7 @@ interface Thread {
 
 function startWorker(settings: GossipSettings): Thread {
   const heartbeats = new Int32Array(new SharedArrayBuffer(4));
-  const worker = new Worker(new URL('./gossip-worker.js', import.meta.url), {
+  const worker = new Worker(new URL('../gossip-runtime/gossip-worker.js', import.meta.url), {
     workerData: { settings, heartbeats },
   });
   // An error in the gossip thread is a bug, and the agent cannot run without gossip.

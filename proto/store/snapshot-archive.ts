@@ -12,9 +12,8 @@ import { pipeline, type Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { ReadableStream } from 'node:stream/web';
 import { createGunzip, createGzip } from 'node:zlib';
-import type { ParsedTarEntry } from 'modern-tar';
+import { createTarDecoder, createTarPacker, type ParsedTarEntry } from 'modern-tar';
 import { ExpectedError, isExpected, messageOf } from '../errors.ts';
-import { lazyImport } from '../lazy-import.ts';
 import type { SnapshotMeta } from '../raft.ts';
 import { type SnapshotHeader, SnapshotReader, type SnapshotSource } from './snapshot-file.ts';
 
@@ -22,8 +21,6 @@ import { type SnapshotHeader, SnapshotReader, type SnapshotSource } from './snap
 const archiveBytesMax = 1024 ** 3;
 /** Limit for `meta.json` and `SHA256SUMS`. */
 const textBytesMax = 1024 ** 2;
-
-const loadTar = lazyImport(() => import('modern-tar'));
 
 export interface ArchiveContent {
   readonly meta: SnapshotMeta;
@@ -54,7 +51,6 @@ export async function readArchive(
   handler: ArchiveHandler,
   bytesMax: number = archiveBytesMax,
 ): Promise<void> {
-  const { createTarDecoder } = await loadTar();
   const gunzip = pipeline(bytes, createGunzip(), () => {});
   const files = ReadableStream.from(limitSize(gunzip, bytesMax)).pipeThrough(
     createTarDecoder({ strict: true }),
@@ -74,7 +70,6 @@ export async function readArchive(
 }
 
 async function* packTar({ meta, size, sha256, bytes }: ArchiveContent): AsyncGenerator<Uint8Array> {
-  const { createTarPacker } = await loadTar();
   const { readable, controller } = createTarPacker();
   const add = (name: string, length: number, content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>) => {
     const file = controller.add({ name, size: length, mode: 0o600, mtime: new Date(0) });

@@ -1,5 +1,5 @@
 /** HTTP/2 for checks. Every call uses its own connection. */
-import http2 from 'node:http2';
+import type http2 from 'node:http2';
 import type { Socket } from 'node:net';
 import {
   type DialRequest,
@@ -38,7 +38,8 @@ export function hostHttp2(lookup: Lookup): Http2Client {
 
 /** Opens a session on the socket for `use`, and closes it afterwards. */
 export async function withSession<Result>(socket: Socket, origin: string, use: Use<Result>): Promise<Result> {
-  const session = http2.connect(origin, { createConnection: () => socket });
+  // Loaded on first use: most agents have no check that needs it.
+  const session = process.getBuiltinModule('node:http2').connect(origin, { createConnection: () => socket });
   session.on('error', () => {});
   try {
     return await use(session);

@@ -1,8 +1,8 @@
 /** `/v1/snapshot`: saves the state of the servers as an archive, and restores it. */
 import { pipeline } from 'node:stream/promises';
 import { type ErrorCode, ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { RpcCalls, RpcStreams } from '../../../proto/rpc.ts';
-import { readArchive, writeArchive } from '../../../proto/store/snapshot-archive.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
@@ -25,12 +25,15 @@ const temporaryErrors: readonly ErrorCode[] = [
 const attemptsMax = 10;
 const retryMs = 500;
 
+const archives = lazyImport(() => import('../../../proto/store/snapshot-archive.ts'));
+
 export const snapshotRoutes = {
   'GET /v1/snapshot': { access: 'acl:write', handler: withDatacenterCheck(save) },
   'PUT /v1/snapshot': { access: 'acl:write', handler: withDatacenterCheck(restore), streams: true },
 } satisfies Routes;
 
 async function save(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+  const { writeArchive } = await archives();
   const stale = request.has('stale');
   const items = rpc.stream('snapshot.save', { stale }, { signal: request.signal })[Symbol.asyncIterator]();
   const first = await items.next();
@@ -61,6 +64,7 @@ async function* bytesOf(
  * `Idempotency-Key` header, a client may repeat the request without a second effect.
  */
 async function restore(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+  const { readArchive } = await archives();
   const id = request.header('idempotency-key') || makeUuid(context.random);
   let pieces = 0;
   const handler = {

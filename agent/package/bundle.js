@@ -1,0 +1,30 @@
+/**
+ * The step of `npm run build` after the compiler: replaces the three programs in `dist` with bundles. Node.js takes about a millisecond
+ * to load an ES module, and an agent has hundreds. Packages stay in node_modules, and modules behind `import()` still load on first use.
+ *
+ * Bundled code runs in another folder below `dist/agent` than its source. Paths from `import.meta.url` must therefore begin with `../`.
+ */
+import { rm } from 'node:fs/promises';
+import { build } from 'esbuild';
+
+const options = {
+  bundle: true,
+  platform: 'node',
+  format: 'esm',
+  target: 'node20.19',
+  packages: 'external',
+  outbase: '.',
+  outdir: 'dist',
+};
+
+await rm('dist/agent/chunks', { recursive: true, force: true });
+await build({
+  ...options,
+  entryPoints: ['agent/cli/main.ts'],
+  splitting: true,
+  chunkNames: 'agent/chunks/[name]-[hash]',
+});
+await build({
+  ...options,
+  entryPoints: ['agent/config/child-main.ts', 'agent/gossip-runtime/gossip-worker.ts'],
+});
