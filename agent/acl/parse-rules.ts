@@ -1,5 +1,5 @@
 /** Reads the rules of a policy in Consul's language, HCL or JSON. */
-import { type Resource, resources } from '../../proto/acl/permission.ts';
+import { type Resource, resources, unnamedResources } from '../../proto/acl/permission.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { PolicyRule } from '../../proto/schema/acl.ts';
 import { suggest } from '../../proto/text/suggest.ts';
@@ -7,12 +7,10 @@ import { Problems } from '../config/problems.ts';
 import { parseConfigText } from '../config/sources/parse.ts';
 import { type Place, type SourceNode, type SourceObject, toPlain } from '../config/sources/source-tree.ts';
 
-/** These have one level for everything: `operator = "read"`. */
-const unnamed: ReadonlySet<Resource> = new Set(['acl', 'keyring', 'operator']);
 /** Resources of later versions of Consul that do not exist here. Their rules have no effect. */
 const ignored = new Set(['identity', 'identity_prefix', 'mesh', 'peering']);
 const keys = resources.flatMap((resource) =>
-  unnamed.has(resource) ? [resource] : [resource, `${resource}_prefix`],
+  unnamedResources.has(resource) ? [resource] : [resource, `${resource}_prefix`],
 );
 
 const levels: ReadonlyMap<unknown, PolicyRule['access']> = new Map([
@@ -39,7 +37,8 @@ export function parseRules(text: string): PolicyRule[] {
       throw wrong(keyAt, `"${key}" is not a resource${hint}`);
     }
     const resource = key.replace(/_prefix$/, '') as Resource;
-    if (unnamed.has(resource)) return [{ resource, name: '', isPrefix: true, access: levelOf(key, value) }];
+    if (unnamedResources.has(resource))
+      return [{ resource, name: '', isPrefix: true, access: levelOf(key, value) }];
     return namedBlocks(key, value).map(([name, rule]) => ({
       resource,
       name,
@@ -81,6 +80,12 @@ function levelOf(key: string, value: SourceNode): PolicyRule['access'] {
   const level = levels.get(toPlain(value));
   if (level === undefined) {
     throw wrong(value.at, `Invalid ${key} policy: it must be "read", "write" or "deny"`);
+  }
+  if (key.startsWith('check') && level !== 'write') {
+    throw wrong(
+      value.at,
+      `Invalid ${key} policy: it must be "write"; node and service rules decide who may read a check`,
+    );
   }
   return level;
 }

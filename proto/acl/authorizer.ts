@@ -40,8 +40,9 @@ export class Authorizer {
     const [resource, wanted] = permission.split(':') as [Resource, 'read' | 'write'];
     const found = this.#find(resource, nameFor(resource, name));
     if (found !== undefined) return found === 'write' || found === wanted;
-    // As in Consul, only a policy can allow to change the access control itself.
-    return this.#default === 'allow' && resource !== 'acl';
+    // As in Consul, only a policy can allow to change the access control itself. A `check` rule is an exception to the node and
+    // service rules, so the default must not be one.
+    return this.#default === 'allow' && resource !== 'acl' && resource !== 'check';
   }
 
   /** Whether no name is excepted. */

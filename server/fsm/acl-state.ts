@@ -1,6 +1,6 @@
 /** Tokens and policies in the replicated state. Rows are never changed in place. */
 import { anonymousId } from '../../proto/acl/access.ts';
-import { resources } from '../../proto/acl/permission.ts';
+import { resources, unnamedResources } from '../../proto/acl/permission.ts';
 import type { AclPolicy, AclToken } from '../../proto/schema/acl.ts';
 
 export interface AclState {
@@ -18,15 +18,15 @@ export interface AclState {
 
 export const managementPolicyId = '00000000-0000-0000-0000-000000000001';
 
-const named = new Set(['agent', 'event', 'key', 'node', 'query', 'service', 'session']);
-
 /** Both have Consul's ids. They exist without a command, and an operator can only link other policies to the token. */
 const managementPolicy: AclPolicy = {
   id: managementPolicyId,
   name: 'global-management',
   description: 'Builtin Policy that grants unlimited access',
   rules: resources
-    .map((name) => (named.has(name) ? `${name}_prefix "" {\n  policy = "write"\n}\n` : `${name} = "write"\n`))
+    .map((name) =>
+      unnamedResources.has(name) ? `${name} = "write"\n` : `${name}_prefix "" {\n  policy = "write"\n}\n`,
+    )
     .join(''),
   parsedRules: resources.map((resource) => ({ resource, name: '', isPrefix: true, access: 'write' })),
   datacenters: [],

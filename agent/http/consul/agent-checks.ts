@@ -9,7 +9,12 @@ import { type ApiResponse, empty, json } from '../response.ts';
 import type { Handler, RouteContext, Routes } from '../route.ts';
 import { applyFilter, checkFields } from './filter-fields.ts';
 import { shapeLocalCheck, shapeRun } from './json-shapes.ts';
-import { requireCheckWrite, requireOwnerWrite } from './local-access.ts';
+import {
+  requireCheckUpdate,
+  requireCheckWrite,
+  requireOwnerWrite,
+  requireReplacedChecks,
+} from './local-access.ts';
 
 type Status = 'passing' | 'warning' | 'critical';
 
@@ -24,23 +29,23 @@ export const agentCheckRoutes = {
     handler: persisted(deregister),
   },
   'PUT /v1/agent/check/run/{check_id}': {
-    access: { inHandler: ['node:write', 'service:write'] },
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
     handler: persisted(run),
   },
   'PUT /v1/agent/check/pass/{check_id}': {
-    access: { inHandler: ['node:write', 'service:write'] },
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
     handler: persisted(setTtlStatus('passing')),
   },
   'PUT /v1/agent/check/warn/{check_id}': {
-    access: { inHandler: ['node:write', 'service:write'] },
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
     handler: persisted(setTtlStatus('warning')),
   },
   'PUT /v1/agent/check/fail/{check_id}': {
-    access: { inHandler: ['node:write', 'service:write'] },
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
     handler: persisted(setTtlStatus('critical')),
   },
   'PUT /v1/agent/check/update/{check_id}': {
-    access: { inHandler: ['node:write', 'service:write'] },
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
     handler: persisted(update),
   },
 } satisfies Routes;
@@ -77,8 +82,7 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
     throw error500(`ServiceID ${JSON.stringify(serviceId)} does not exist`, 'NOT_FOUND');
   }
   requireOwnerWrite(request.access, context, serviceId);
-  const replaced = context.local.checks().find(({ id }) => id === definition.id);
-  if (replaced !== undefined) requireOwnerWrite(request.access, context, replaced.serviceId);
+  requireReplacedChecks(request.access, context, [definition]);
   context.local.registerCheck(definition);
   return empty();
 }
@@ -102,7 +106,7 @@ function deregister(request: ApiRequest, context: RouteContext): ApiResponse {
 /** Runs the check now. Consul has no such endpoint. */
 async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const id = request.required('CheckID missing', 500);
-  requireCheckWrite(request, context, id);
+  requireCheckUpdate(request, context, id);
   const result = await context.local.runCheck(id);
   if (result === 'unknown') throw unknownCheck(id);
   if (result === 'not run') {
@@ -128,7 +132,7 @@ function isStatus(status: string): status is Status | '' {
 
 function updateTtl(request: ApiRequest, context: RouteContext, status: Status, output: string): ApiResponse {
   const id = request.required('CheckID missing', 500);
-  requireCheckWrite(request, context, id);
+  requireCheckUpdate(request, context, id);
   const result = context.local.updateTtl(id, status, output);
   if (result === 'unknown') throw unknownCheck(id);
   if (result === 'updated') return empty();

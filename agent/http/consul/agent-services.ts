@@ -12,7 +12,7 @@ import { parseEnable } from './agent.ts';
 import { persisted, rejectScripts } from './agent-checks.ts';
 import { applyFilter, serviceFields } from './filter-fields.ts';
 import { shapeLocalService } from './json-shapes.ts';
-import { requireServiceWrite } from './local-access.ts';
+import { requireReplacedChecks, requireServiceWrite } from './local-access.ts';
 
 /** Interval at which a blocking query looks for a change of its service. */
 const pollMs = 250;
@@ -47,6 +47,7 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
   // The id may belong to another service, which this one replaces.
   const replaced = context.local.services().find(({ id }) => id === definition.id);
   if (replaced !== undefined) request.access.require('service:write', replaced.name);
+  requireReplacedChecks(request.access, context, definition.checks);
   rejectScripts(definition.checks, context);
   const replaceChecks = request.has('replace-existing-checks');
   context.local.registerService(withTaggedAddresses(definition), { replaceChecks });

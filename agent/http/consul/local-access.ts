@@ -21,6 +21,24 @@ export function requireCheckWrite({ access }: ApiRequest, context: Context, id: 
   else requireOwnerWrite(access, context, check.serviceId);
 }
 
+/** The right to report a result or to run the check, for which a `check` rule is enough. Throws PERMISSION_DENIED. */
+export function requireCheckUpdate(request: ApiRequest, context: Context, id: string): void {
+  if (!request.access.allows('check:write', id)) requireCheckWrite(request, context, id);
+}
+
+/** New checks replace those with the same ids, which may have other owners. Throws PERMISSION_DENIED. */
+export function requireReplacedChecks(
+  access: Access,
+  context: Context,
+  added: readonly { readonly id: string }[],
+): void {
+  if (access.isUnrestricted) return;
+  const ids = new Set(added.map(({ id }) => id));
+  const replaced = context.local.checks().filter(({ id }) => ids.has(id));
+  for (const owner of new Set(replaced.map(({ serviceId }) => serviceId)))
+    requireOwnerWrite(access, context, owner);
+}
+
 /** The right to add a check to this service, or to the node if `serviceId` is ''. */
 export function requireOwnerWrite(access: Access, { facts, local }: Context, serviceId: string): void {
   if (access.isUnrestricted) return;

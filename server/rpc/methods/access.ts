@@ -97,8 +97,7 @@ function requireWrite(
   _peer: RpcPeer,
   catalog: Catalog,
 ): void {
-  const serviceName = (node: string, id: string) =>
-    catalog.servicesOf(node).find((row) => row.id === id)?.name;
+  const serviceName = (node: string, id: string) => catalog.service(node, id)?.name;
   const requireOwner = (node: string, name: string | undefined) =>
     name === undefined || name === ''
       ? access.require('node:write', node)
@@ -111,14 +110,16 @@ function requireWrite(
         access.require('service:write', service.name);
         requireOwner(node.name, serviceName(node.name, service.id) ?? service.name);
       }
-      for (const { serviceId } of checks) {
+      for (const { id, serviceId } of checks) {
+        const replaced = catalog.check(node.name, id);
+        if (replaced !== undefined) requireOwner(node.name, replaced.serviceName);
         requireOwner(node.name, serviceId === service?.id ? service.name : serviceName(node.name, serviceId));
       }
       return;
     }
     case 'catalog.deregister': {
       const { node, serviceId, checkId } = body;
-      const check = catalog.checksOf(node).find((row) => row.id === checkId);
+      const check = catalog.check(node, checkId);
       // As in Consul, the right to the node is enough.
       if (access.allows('node:write', node)) return;
       requireOwner(node, serviceName(node, serviceId) ?? check?.serviceName);

@@ -37,6 +37,7 @@ test.each([
   ['node "x" { }', '1:10', 'node "x" has no policy'],
   ['node = "read"', '1:8', 'node needs a name and a policy'],
   ['operator { policy = "read" }', '1:10', 'Invalid operator policy'],
+  ['check "x" { policy = "deny" }', '1:22', 'node and service rules decide who may read a check'],
   ['[]', '1:1', 'expected a key'],
 ])('%s is an error at %s', (text, at, message) => {
   expect(() => parseRules(text)).toThrow(`Failed to parse ACL rules: At ${at}: `);

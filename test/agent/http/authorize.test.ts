@@ -121,6 +121,39 @@ describe('reads', () => {
   });
 });
 
+describe('checks', () => {
+  async function tokenWith(Name: string, Rules: string): Promise<string> {
+    await ask('PUT', '/v1/acl/policy', { Name, Rules }, secret);
+    const token = await ask('PUT', '/v1/acl/token', { Policies: [{ Name }] }, secret);
+    return token.json<{ SecretID: string }>().SecretID;
+  }
+
+  test('a check rule allows to report results of this check, and nothing else', async () => {
+    const token = await tokenWith('cron', 'check "disk" { policy = "write" }');
+    const statusOf = async (path: string) =>
+      (await ask('PUT', `/v1/agent/check/${path}`, undefined, token)).status;
+    expect(await Promise.all(['pass/disk', 'pass/alive', 'deregister/disk'].map(statusOf))).toEqual([
+      200, 403, 403,
+    ]);
+  });
+
+  test('the token of a service cannot replace a check of the node by using its id', async () => {
+    const token = await tokenWith('till', 'service "till" { policy = "write" }');
+    const bodies = {
+      '/v1/agent/service/register': { Name: 'till', Check: { CheckID: 'disk', TTL: '1m' } },
+      '/v1/catalog/register': {
+        Node: 'web-1',
+        SkipNodeUpdate: true,
+        Service: { Service: 'till' },
+        Check: { CheckID: 'disk', ServiceID: 'till' },
+      },
+    };
+    for (const [path, body] of Object.entries(bodies)) {
+      expect((await ask('PUT', path, body, token)).text, path).toContain(`lacks permission 'node:write'`);
+    }
+  });
+});
+
 test('the token may be in the query, in X-Consul-Token or in Authorization: Bearer, but not in Basic', () => {
   const of = (query: string, headers: Record<string, string>) =>
     secretOf({ query: new URLSearchParams(query), headers });

@@ -90,3 +90,7 @@ test('an event of a service needs the right to its node and to the name of the s
   expect(canRead('other', 'web-1')).toBe(false);
   expect(canRead('', '')).toBe(false);
 });
+
+test('the default policy allow is no check rule, which would override a denied node', () => {
+  expect(new Authorizer([], 'allow').allows('check:write', 'disk')).toBe(false);
+});
