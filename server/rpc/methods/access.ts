@@ -106,6 +106,8 @@ function requireWrite(
     case 'catalog.register': {
       const { node, service, checks } = body;
       if (!node.skipUpdate || catalog.node(node.name) === undefined) access.require('node:write', node.name);
+      const renamed = node.id === '' ? undefined : catalog.nodeById(node.id);
+      if (renamed !== undefined && renamed.name !== node.name) access.require('node:write', renamed.name);
       if (service !== null) {
         access.require('service:write', service.name);
         requireOwner(node.name, serviceName(node.name, service.id) ?? service.name);

@@ -121,7 +121,7 @@ describe('reads', () => {
   });
 });
 
-describe('checks', () => {
+describe('tokens with few rights', () => {
   async function tokenWith(Name: string, Rules: string): Promise<string> {
     await ask('PUT', '/v1/acl/policy', { Name, Rules }, secret);
     const token = await ask('PUT', '/v1/acl/token', { Policies: [{ Name }] }, secret);
@@ -135,6 +135,14 @@ describe('checks', () => {
     expect(await Promise.all(['pass/disk', 'pass/alive', 'deregister/disk'].map(statusOf))).toEqual([
       200, 403, 403,
     ]);
+  });
+
+  test('the token of a node cannot replace another node by using its id', async () => {
+    const token = await tokenWith('printer', 'node "printer" { policy = "write" }');
+    const node = { ID: '40e4a748-2192-161a-0510-9bf59fe950b5', Address: '192.0.2.1' };
+    await ask('PUT', '/v1/catalog/register', { ...node, Node: 'router' }, secret);
+    const { text } = await ask('PUT', '/v1/catalog/register', { ...node, Node: 'printer' }, token);
+    expect(text).toContain(`lacks permission 'node:write' on "router"`);
   });
 
   test('the token of a service cannot replace a check of the node by using its id', async () => {
