@@ -17,7 +17,7 @@ export interface CodecLimit {
 }
 
 /** What msgpackr can read beyond plain data (big integers, errors, references, sets, typed arrays, regular expressions,
- * bundled strings, dates). We never write it, and a stranger's bytes shall not build it. */
+ * bundled strings, dates). rollcall never writes these types, so they are rejected in input. */
 const foreignExtensions = [0x42, 0x62, 0x65, 0x69, 0x70, 0x73, 0x74, 0x78, 0xff];
 for (const type of foreignExtensions) {
   addExtension({

@@ -162,7 +162,7 @@ export class KeyRotation {
     }
   }
 
-  /** Runs the next step and returns its name, '' while it waits, or null at the end. Throws when somebody else changes keys. */
+  /** Runs the next step and returns its name, '' while it waits, or null at the end. Throws when another command changes keys. */
   async #advance({ heldByAll = false, known, to }: SavedRotation): Promise<string | null> {
     const report = await this.#ports.keys('list', '');
     const foreign = keysOf(report).find((key) => key !== to && !known.includes(key));

@@ -1,7 +1,7 @@
 /**
  * Keeps the catalog in line with this agent. Each change is in the journal and is sent at once, in order, until the servers
  * have acknowledged it. At intervals, and after each connection to a server, everything is compared. This repairs what the
- * journal does not cover: an entry that somebody deleted, a catalog that was restored from an old snapshot. The digests are
+ * journal does not cover: an entry that an API client deleted, a catalog that was restored from an old snapshot. The digests are
  * compared first; services and checks are sent, and cost a Raft entry, only when the digests differ.
  *
  *     journal has records ──▶ send a batch ──▶ acknowledged: next batch

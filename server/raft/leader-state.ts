@@ -28,7 +28,7 @@ export class LeaderState {
   readonly uncommitted = new BatchSizes();
   transfer: Transfer | null = null;
   /**
-   * A peer was told to start an election. It ignores leases, even if the message arrives late, so this leader answers no
+   * This leader asked a peer to start an election. It ignores leases, even if the message arrives late, so this leader answers no
    * lease reads any more.
    */
   sentTimeoutNow = false;

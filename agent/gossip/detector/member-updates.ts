@@ -195,7 +195,7 @@ export class MemberUpdates {
   }
 
   /**
-   * A member that restarted with a low incarnation is ignored until it announces a higher one, so it is told that it is dead here.
+   * A member that restarted with a low incarnation is ignored until it announces a higher one, so this agent sends it the dead message.
    * Not right after its death, when old alive messages are still on their way.
    */
   #notifyDead(record: MemberRecord, state: 'dead' | 'left'): void {

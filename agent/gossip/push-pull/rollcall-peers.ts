@@ -9,7 +9,7 @@ import type { Endpoint } from '../../../proto/ports.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import { textToIp } from '../members/addresses.ts';
 
-/** A member is told its observed address at most this often. */
+/** Minimum time between two messages to a member about its observed address. */
 const observedIntervalMs = 600_000;
 const observedMax = 256;
 

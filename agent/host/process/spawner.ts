@@ -134,7 +134,7 @@ class ProcessGroup {
     }
   }
 
-  /** Waits until the killed members have disappeared, but not for zombies that nobody reaps. */
+  /** Waits until the killed members have disappeared, but not for zombies that are never reaped. */
   async disappear(): Promise<void> {
     for (let waitedMs = 0; waitedMs < disappearMsMax && this.signal(0); waitedMs += disappearStepMs) {
       await new Promise((resolve) => setTimeout(resolve, disappearStepMs));
