@@ -5,6 +5,8 @@ import type { Permission } from './permission.ts';
 
 /** The token of requests without one. */
 export const anonymousId = '00000000-0000-0000-0000-000000000002';
+/** As in Consul, clients may also name this token. */
+export const anonymousSecret = 'anonymous';
 
 export class Access {
   readonly #authorizer: Authorizer | null;

@@ -3,6 +3,8 @@ import { z } from 'zod';
 import { resources } from '../acl/permission.ts';
 
 const text = z.string().max(1_024);
+/** Not `z.uuid()`: the built-in ids, and those that Consul generates, have no valid version digit. */
+const id = z.guid();
 const names = z.array(z.string().max(256)).max(100);
 
 /** One rule of a policy. An exact name wins over a prefix, and a longer prefix over a shorter one. */
@@ -16,7 +18,7 @@ export const policyRule = z.object({
 export type PolicyRule = z.infer<typeof policyRule>;
 
 export const policyInput = z.object({
-  id: z.uuid(),
+  id,
   name: z.string(),
   description: text,
   /** Text in Consul's rule language, and the same as a list. */
@@ -31,14 +33,16 @@ const indexes = { createIndex: z.int().nonnegative(), modifyIndex: z.int().nonne
 export const aclPolicy = policyInput.extend(indexes);
 export type AclPolicy = Readonly<z.infer<typeof aclPolicy>>;
 
+const identityName = text.min(1, 'must not be empty');
+
 /** Consul's shorthands for policies: all that an instance of the service, or the agent of the node, needs. */
 const identities = {
-  serviceIdentities: z.array(z.object({ name: text, datacenters: names })).max(100),
-  nodeIdentities: z.array(z.object({ name: text, datacenter: text })).max(100),
+  serviceIdentities: z.array(z.object({ name: identityName, datacenters: names })).max(100),
+  nodeIdentities: z.array(z.object({ name: identityName, datacenter: text })).max(100),
 };
 
 export const tokenInput = z.object({
-  accessorId: z.uuid(),
+  accessorId: id,
   /** Hexadecimal SHA-256 of the secret; null keeps the secret of an existing token. */
   secretHash: z
     .string()

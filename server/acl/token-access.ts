@@ -1,5 +1,5 @@
 /** Finds the rights of a secret in the replicated state of this server. */
-import { Access, anonymousId } from '../../proto/acl/access.ts';
+import { Access, anonymousId, anonymousSecret } from '../../proto/acl/access.ts';
 import { Authorizer, type DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { hashSecret } from '../../proto/acl/secret.ts';
 import { ExpectedError } from '../../proto/errors.ts';
@@ -30,7 +30,8 @@ export class TokenAccess {
   resolve(secret: string): ResolvedToken {
     const { clock, defaultPolicy, datacenter } = this.#ports;
     const acl = this.#ports.state();
-    const accessor = secret === '' ? anonymousId : acl.accessors.get(hashSecret(secret));
+    const accessor =
+      secret === '' || secret === anonymousSecret ? anonymousId : acl.accessors.get(hashSecret(secret));
     const token = acl.tokens.get(accessor ?? '');
     if (token === undefined || (token.expiresMs !== null && token.expiresMs <= clock.wallMs())) {
       throw new ExpectedError('TOKEN_UNKNOWN');

@@ -49,6 +49,11 @@ export class AgentHarness {
     return this.#agent!;
   }
 
+  /** Address of the HTTP API. */
+  get url(): string {
+    return `http://127.0.0.1:${this.#port}`;
+  }
+
   write(text: string): void {
     writeFileSync(join(this.folder, 'agent.yaml'), text);
   }
@@ -87,7 +92,7 @@ export class AgentHarness {
     body?: unknown,
     headers: Record<string, string> = {},
   ): Promise<Answer> {
-    const answer = await fetch(`http://127.0.0.1:${this.#port}${path}`, {
+    const answer = await fetch(`${this.url}${path}`, {
       method,
       headers,
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),

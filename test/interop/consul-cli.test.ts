@@ -22,6 +22,8 @@ describeWithPeers('the command line of Consul', ['consul'], () => {
 
   test.each([
     ['members', /^server-1 .* alive +server +1\.8\.7/m],
+    ['members -wan', /^server-1\.dc1 .* alive +server/m],
+    ['info', /bootstrap = true.*last_contact = 0.*event_queue = \d/s],
     ['rtt server-1', /^Estimated server-1 <-> server-1 rtt: [\d.]+ ms \(using LAN coordinates\)$/],
     ['catalog nodes -near=_agent', /^server-1 /m],
     ['kv get nope', /^Error! No key exists at: nope$/],

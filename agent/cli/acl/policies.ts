@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import { type Api, pathSegment } from '../http-api.ts';
+import type { Api } from '../http-api.ts';
 import { formatTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 import { type Policy, printPolicy } from './print.ts';
@@ -95,12 +95,13 @@ async function readRules(text: string): Promise<string> {
 /** By the beginning of its id, or by its name. */
 async function find(api: Api, { id, name }: PolicyOptions): Promise<Policy> {
   if (id === undefined && name === undefined) throw new Exit(exitUsage, 'use --id or --name');
-  if (id === undefined) return api.json<Policy>(`/v1/acl/policy/name/${pathSegment(name!)}`);
-  const found = (await api.json<Policy[]>('/v1/acl/policies')).filter(({ ID }) => ID.startsWith(id));
+  const found = (await api.json<Policy[]>('/v1/acl/policies')).filter(({ ID, Name }) =>
+    id === undefined ? Name === name : ID.startsWith(id),
+  );
   const [only] = found;
   if (only !== undefined && found.length === 1) return api.json<Policy>(`/v1/acl/policy/${only.ID}`);
   throw new Exit(
     exitFailed,
-    `${found.length === 0 ? 'no policy has' : 'several policies have'} the id ${id}…`,
+    `${found.length === 0 ? 'no policy has' : 'several policies have'} the ${id === undefined ? `name "${name}"` : `id ${id}…`}`,
   );
 }

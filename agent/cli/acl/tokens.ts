@@ -1,5 +1,6 @@
 /** `rollcall acl token …` */
 import { Command } from 'commander';
+import { anonymousId } from '../../../proto/acl/access.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
@@ -37,7 +38,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
       .option('--service-identity <name>', 'all that an instance of this service needs', collect)
       .option('--node-identity <node:datacenter>', 'all that the agent of this node needs', collect);
   const withId = (command: Command) =>
-    command.requiredOption('--id <accessor>', 'accessor id of the token, or its beginning');
+    command.requiredOption('--id <accessor>', 'accessor id of the token, its beginning, or "anonymous"');
 
   withRights(add('create', 'Create a token and print its secret.'))
     .option('--accessor <uuid>', 'accessor id; default: a random one')
@@ -57,16 +58,19 @@ export function addTokenCommands(tokens: Command, io: Io): void {
   withId(add('read', 'Show a token.')).action(async (options: IdOptions) => {
     await printToken(await find(apiOf(options, io), options.id), options, io);
   });
-  withRights(withId(add('update', 'Replace the description and the rights of a token.')))
+  withRights(withId(add('update', 'Change a token. Each option replaces the values of its kind.')))
     .option('--merge-policies', 'keep the policies that the token has')
     .action(async (options: TokenOptions & IdOptions & { readonly mergePolicies?: boolean }) => {
       const api = apiOf(options, io);
-      const { AccessorID, Description, Policies = [] } = await find(api, options.id);
-      const { Policies: added, ...body } = bodyOf(options);
+      const { AccessorID, Policies = [], ...before } = await find(api, options.id);
+      const given = bodyOf(options);
+      const keepsPolicies = options.mergePolicies || given.Policies.length === 0;
       const merged = {
-        ...body,
-        Description: options.description ?? Description,
-        Policies: [...(options.mergePolicies ? Policies : []), ...added],
+        ...before,
+        Description: given.Description ?? before.Description,
+        Policies: [...(keepsPolicies ? Policies : []), ...given.Policies],
+        ...(options.serviceIdentity && { ServiceIdentities: given.ServiceIdentities }),
+        ...(options.nodeIdentity && { NodeIdentities: given.NodeIdentities }),
       };
       const answer = await api.put(`/v1/acl/token/${AccessorID}`, {}, JSON.stringify(merged));
       await printToken(JSON.parse(answer) as Token, options, io);
@@ -108,7 +112,8 @@ function bodyOf(options: TokenOptions) {
 /** By the beginning of its accessor id. */
 async function find(api: Api, id: string): Promise<Token> {
   const found = await api.json<Token[]>('/v1/acl/tokens');
-  const matches = found.filter(({ AccessorID }) => AccessorID.startsWith(id.toLowerCase()));
+  const beginning = id === 'anonymous' ? anonymousId : id.toLowerCase();
+  const matches = found.filter(({ AccessorID }) => AccessorID.startsWith(beginning));
   const [only] = matches;
   if (only !== undefined && matches.length === 1) return only;
   throw new Exit(

@@ -218,6 +218,7 @@ function raftStatus(server: Server): Readonly<Record<string, unknown>> {
     state: role.replace(/^./, (letter) => letter.toUpperCase()),
     term,
     leader: leader === null ? '' : nameOf(leader),
+    last_contact: raftNode.isLeader ? '0' : `${Math.round(raftNode.lastContactMs)}ms`,
     last_log_index: lastIndex,
     commit_index: commit,
     applied_index: applied,

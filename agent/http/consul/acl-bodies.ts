@@ -1,5 +1,6 @@
 /** Request bodies of `/v1/acl/…`. Loaded with the first request, since the schemas need zod. */
 import { z } from 'zod';
+import { anonymousId, anonymousSecret } from '../../../proto/acl/access.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
 import type { Random } from '../../../proto/ports.ts';
@@ -101,7 +102,9 @@ export function parseToken(
   }
   const accessor = accessorId || body.accessor_id || makeUuid(random);
   if (!isUuid(accessor)) throw error500('Invalid Token: AccessorID is not a valid UUID');
-  const given = body.secret_id === hiddenSecret ? '' : (body.secret_id ?? '');
+  const isUnchanged =
+    body.secret_id === hiddenSecret || (accessorId === anonymousId && body.secret_id === anonymousSecret);
+  const given = isUnchanged ? '' : (body.secret_id ?? '');
   if (given !== '' && !isUuid(given)) throw error500('Invalid Token: SecretID is not a valid UUID');
   const secret = given || (accessorId === '' ? makeUuid(random) : '');
   return {

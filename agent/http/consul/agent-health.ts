@@ -39,7 +39,8 @@ function byName(request: ApiRequest, context: RouteContext): ApiResponse {
 }
 
 function respond(request: ApiRequest, status: number, reason: string, body: unknown): ApiResponse {
-  const headers = { 'X-Consul-Reason': reason };
+  // The reason may contain a name from the path, with characters that a header cannot have.
+  const headers = { 'X-Consul-Reason': reason.replace(/[^ -~]+/g, encodeURIComponent) };
   const isText = request.get('format') === 'text' || request.header('accept').startsWith('text/plain');
   if (!isText) return json(body, headers, status);
   return text(status, status === 404 ? JSON.stringify(reason) : reason, headers);

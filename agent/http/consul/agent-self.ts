@@ -25,7 +25,7 @@ export async function agentSelf(context: HttpContext) {
     DebugConfig: { EnableDebug: false, ...withoutSecrets(context.config()) },
     Coord: coordinate && shapeCoordinate(coordinate),
     Member: shapeMember(membership.self()),
-    Stats: stats(context),
+    Stats: await stats(context),
     Meta: facts.nodeMeta,
   };
 }
@@ -45,8 +45,9 @@ function withoutSecrets(config: AgentConfig): Readonly<Record<string, unknown>> 
   return { ...shown, encrypt: encrypt === null ? null : '(hidden)' };
 }
 
-function stats(context: HttpContext): Record<string, Record<string, string>> {
+async function stats(context: HttpContext): Promise<Record<string, Record<string, string>>> {
   const { facts, local, membership } = context;
+  const gossip = await membership.stats();
   const checks = local.checks();
   const members = membership.members();
   const count = (state: string) => String(members.filter((member) => member.state === state).length);
@@ -64,6 +65,7 @@ function stats(context: HttpContext): Record<string, Record<string, string>> {
     consul: facts.server
       ? {
           acl: context.acl === null ? 'disabled' : 'enabled',
+          bootstrap: String(context.config().bootstrapExpect === 1),
           known_datacenters: '1',
           leader: String(raft?.state === 'Leader'),
           leader_addr: leader === undefined || leader === null ? '' : formatAddress(leader.rpc),
@@ -81,7 +83,19 @@ function stats(context: HttpContext): Record<string, Record<string, string>> {
       os: process.platform,
       version: process.version,
     },
-    serf_lan: { members: String(members.length), failed: count('failed'), left: count('left') },
+    serf_lan: toStrings({
+      members: members.length,
+      failed: count('failed'),
+      left: count('left'),
+      encrypted: context.config().encrypt !== null,
+      health_score: gossip.health_score,
+      intent_queue: gossip.queue_intents,
+      event_queue: gossip.queue_events,
+      query_queue: gossip.queue_queries,
+      member_time: gossip.member_time,
+      event_time: gossip.event_time,
+      query_time: gossip.query_time,
+    }),
   };
 }
 

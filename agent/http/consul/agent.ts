@@ -36,15 +36,25 @@ export const agentRoutes = {
   'PUT /v1/agent/maintenance': { access: 'node:write', handler: persisted(maintenance) },
 } satisfies Routes;
 
-async function members(request: ApiRequest, { clock, membership }: RouteContext): Promise<ApiResponse> {
+async function members(
+  request: ApiRequest,
+  { clock, membership, facts }: RouteContext,
+): Promise<ApiResponse> {
   const segment = request.get('segment');
   if (segment !== '' && segment !== '_all') {
     throw error500('Network segments are not supported in this version of Consul');
   }
-  // There is no WAN pool. Client agents of Consul return null as well.
-  if (request.has('wan')) return json(null);
+  if (request.has('wan') && !facts.server) return json(null);
   const readable = membership.members().filter(({ name }) => request.access.allows('node:read', name));
-  return json(await applyFilter(request, clock, readable.map(shapeMember), memberFields));
+  const lan = readable.map(shapeMember);
+  return json(await applyFilter(request, clock, request.has('wan') ? wanMembers(lan) : lan, memberFields));
+}
+
+/** There is no WAN pool. With one datacenter, that of Consul has the servers, under the names `NODE.DATACENTER`. */
+function wanMembers(lan: readonly ReturnType<typeof shapeMember>[]) {
+  return lan
+    .filter(({ Tags }) => Tags.role === 'consul')
+    .map((server) => ({ ...server, Name: `${server.Name}.${server.Tags.dc}` }));
 }
 
 async function join(request: ApiRequest, { membership }: RouteContext): Promise<ApiResponse> {

@@ -62,3 +62,11 @@ test("unknown services get Consul's responses", async () => {
   }
   expect((await api.request('/v1/agent/health/service/id/')).text).toBe('Bad request: Missing serviceID');
 });
+
+test('an unknown service whose name is not ASCII has status 404', async () => {
+  const response = await (await startApi()).request('/v1/agent/health/service/name/%E5%BA%97');
+  expect([response.status, response.header('x-consul-reason')]).toEqual([
+    404,
+    expect.stringContaining('%E5%BA%97'),
+  ]);
+});
