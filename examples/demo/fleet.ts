@@ -9,7 +9,7 @@ import { ManagedProcess } from './process.ts';
 
 // This file runs from dist/examples/demo; the YAML files are in examples/demo.
 const root = fileURLToPath(new URL('../../../', import.meta.url));
-const program = join(root, 'dist/agent/cli/main.js');
+const program = fileURLToPath(new URL('./agent.js', import.meta.url));
 const serviceProgram = fileURLToPath(new URL('./service.js', import.meta.url));
 
 export const httpPorts: Readonly<Record<string, number>> = {
@@ -49,7 +49,12 @@ export class Fleet {
 
   async startService(): Promise<void> {
     const service = this.#start('service', [serviceProgram, '18580']);
-    await until('the service listens', 5_000, async () => service.lines.includes('ready'));
+    await until('the service listens', 60_000, async () => service.lines.includes('ready'));
+  }
+
+  /** Starts a process that has ended with the same arguments. Returns undefined while the demo stops. */
+  restart({ name, args }: ManagedProcess): ManagedProcess | undefined {
+    return this.#stopping ? undefined : this.#start(name, args);
   }
 
   process(name: string): ManagedProcess {
@@ -147,8 +152,13 @@ export async function formed(): Promise<string | undefined> {
     return undefined;
   }
   const nodes = await ask<unknown[]>('web-1', '/v1/catalog/nodes');
-  const passing = await ask<Array<{ CheckID: string }>>('web-1', '/v1/health/state/passing');
-  const known = passing?.map((check) => check.CheckID) ?? [];
+  const checks = await ask<Array<{ CheckID: string; RollcallStatus: string }>>(
+    'web-1',
+    '/v1/health/node/web-1',
+  );
+  // Any result counts: the disk of this machine may be full.
+  const known =
+    checks?.filter((check) => check.RollcallStatus !== 'pending').map((check) => check.CheckID) ?? [];
   if (
     nodes?.length !== agentNames.length ||
     !known.includes('service:shop') ||

@@ -7,6 +7,7 @@ const linesKept = 200;
 
 export class ManagedProcess {
   readonly name: string;
+  readonly args: readonly string[];
   /** The newest lines of stdout and stderr, oldest first. */
   readonly lines: string[] = [];
   readonly #child: ChildProcess;
@@ -15,6 +16,7 @@ export class ManagedProcess {
   /** Starts `node` with these arguments. */
   constructor(name: string, args: readonly string[], env: Readonly<Record<string, string>> = {}) {
     this.name = name;
+    this.args = args;
     this.#child = spawn(process.execPath, args, {
       env: { ...process.env, ...env },
       stdio: ['pipe', 'pipe', 'pipe'],
