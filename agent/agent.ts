@@ -472,6 +472,10 @@ async function startHttpServers(
   await start('HTTP', 'ports.http', clientHosts, ports.http, {});
   await start('HTTPS', 'ports.https', httpsHosts, ports.https, { https });
   await start('read-only HTTP', 'ports.read_only', readOnlyHosts, ports.readOnly, { readOnly: true });
+  await start('the status page', 'ports.status_page', config.statusPageHosts, ports.statusPage, {
+    readOnly: true,
+    statusPage: true,
+  });
 }
 
 async function startDnsServers(

@@ -108,6 +108,15 @@ export interface LeaderLossTime {
   readonly toMs: number;
 }
 
+/** Availability of a service: `passing` if all its instances are healthy, `degraded` if some are, `critical` if none is, '' if unknown. */
+export interface ServiceHistoryAnswer {
+  /** The current availability, or `maintenance`. */
+  readonly status: string;
+  /** Oldest first. Each span ends where the next one begins. */
+  readonly spans: ReadonlyArray<Pick<HistorySpan, 'status' | 'fromMs'>>;
+  readonly untilMs: number;
+}
+
 export interface HistoryAnswer {
   /** Oldest first. */
   readonly spans: readonly HistorySpan[];
@@ -459,6 +468,7 @@ export interface RpcCalls {
   /** Sends them again. Returns their number. */
   'notify.retry': { params: Record<string, never>; answer: { count: number } };
   'events.history': { params: HistoryQuery; answer: HistoryAnswer };
+  'events.serviceHistory': { params: { name: string; sinceMs: number }; answer: ServiceHistoryAnswer };
   /** This server leaves the Raft configuration (`rollcall leave`). Rejects with QUORUM. */
   'server.leave': { params: { nodeId: string }; answer: Record<string, never> };
   /** The Raft configuration according to the leader, or with `stale` according to any server. */

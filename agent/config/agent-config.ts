@@ -25,6 +25,17 @@ export type GossipTiming = Partial<
   >
 >;
 
+export interface StatusPageConfig {
+  readonly title: string;
+  readonly groups: ReadonlyArray<{
+    readonly name: string;
+    /** `service` is the name in the catalog, `name` the published one. */
+    readonly services: ReadonlyArray<{ readonly service: string; readonly name: string }>;
+  }>;
+  /** Newest first. Times are RFC 3339; `end` is '' if it is not known. */
+  readonly incidents: ReadonlyArray<Readonly<Record<'title' | 'text' | 'start' | 'end', string>>>;
+}
+
 /** Ports that this agent opens. 0 lets the system choose a port; -1 disables the listener. */
 export interface AgentPorts {
   /** HTTP API and page. */
@@ -33,6 +44,8 @@ export interface AgentPorts {
   readonly https: number;
   /** The page and the reads that it needs, without TLS; changes are refused. */
   readonly readOnly: number;
+  /** Only the public status page, without TLS. */
+  readonly statusPage: number;
   /** Gossip, UDP and TCP. */
   readonly serf: number;
   /** Server RPC. Client agents only connect to it. */
@@ -158,6 +171,9 @@ export interface AgentConfig {
   readonly httpsHosts: readonly string[];
   /** Addresses of the read-only listener; at least one. */
   readonly readOnlyHosts: readonly string[];
+  readonly statusPageHosts: readonly string[];
+  /** Null: this agent publishes no status page. */
+  readonly statusPage: StatusPageConfig | null;
   /** Addresses of the DNS server; at least one. */
   readonly dnsHosts: readonly string[];
   /** Domains that the DNS server answers, in lower case without a final dot. The first one is `domain`. */

@@ -34,6 +34,8 @@ const settings: Readonly<Record<Setting, readonly [key: string, when: 'live' | '
   clientHosts: ['client_addr', 'restart'],
   httpsHosts: ['addresses.https', 'restart'],
   readOnlyHosts: ['addresses.read_only', 'restart'],
+  statusPageHosts: ['addresses.status_page', 'restart'],
+  statusPage: ['status_page', 'live'],
   dnsHosts: ['addresses.dns', 'restart'],
   dnsDomains: ['domain', 'live'],
   dns: ['dns_config', 'live'],

@@ -6,7 +6,7 @@ const defaults = {
   // All addresses of the host. `advertise.ts` chooses the one that other members use.
   bind_addr: '0.0.0.0',
   client_addr: '127.0.0.1',
-  ports: { http: 8500, https: -1, read_only: -1, serf_lan: 8301, server: 8300, dns: 8600 },
+  ports: { http: 8500, https: -1, read_only: -1, status_page: -1, serf_lan: 8301, server: 8300, dns: 8600 },
   domain: 'consul',
   dns_config: {
     node_ttl: '0s',

@@ -12,6 +12,7 @@ import type { Definitions } from './definitions/definitions.ts';
 import { resolveAcl, resolveAclTokens } from './settings/acl.ts';
 import { gossipTiming } from './settings/gossip-timing.ts';
 import { resolveNotify } from './settings/notify.ts';
+import { resolveStatusPage } from './settings/status-page.ts';
 import { resolveHttps, resolveTls } from './settings/tls.ts';
 import { resolveWatches } from './settings/watches.ts';
 import { collectSecrets } from './sources/env-and-file-refs.ts';
@@ -34,6 +35,7 @@ export function resolveConfig(
     http: read.number('ports', 'http'),
     https: read.number('ports', 'https'),
     readOnly: read.number('ports', 'read_only'),
+    statusPage: read.number('ports', 'status_page'),
     serf: read.number('ports', 'serf_lan'),
     server: read.number('ports', 'server'),
     dns: read.number('ports', 'dns'),
@@ -48,6 +50,8 @@ export function resolveConfig(
     clientHosts: hostsOf(read, 'http'),
     httpsHosts: hostsOf(read, 'https'),
     readOnlyHosts: hostsOf(read, 'read_only'),
+    statusPageHosts: hostsOf(read, 'status_page'),
+    statusPage: resolveStatusPage(tree),
     dnsHosts: hostsOf(read, 'dns'),
     dnsDomains: [read.text('domain'), read.textOrNull('alt_domain') ?? ''].flatMap((domain) =>
       domain === '' ? [] : [domain.toLowerCase().replace(/\.$/, '')],

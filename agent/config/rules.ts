@@ -113,7 +113,11 @@ function checkPorts(tree: SourceObject, problems: Problems): void {
   const listeners = [
     { key: 'serf_lan', hosts: bind, open: true },
     { key: 'server', hosts: bind, open: read(tree, ['server']) === true },
-    ...['http', 'https', 'read_only', 'dns'].map((key) => ({ key, hosts: client(key), open: true })),
+    ...['http', 'https', 'read_only', 'status_page', 'dns'].map((key) => ({
+      key,
+      hosts: client(key),
+      open: true,
+    })),
   ].map((listener) => ({ ...listener, port: Number(read(tree, ['ports', listener.key])) }));
   for (const [index, later] of listeners.entries()) {
     const clash = listeners

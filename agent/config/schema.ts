@@ -12,6 +12,7 @@ import { isUnspecified, parseAddress } from '../../proto/text/address.ts';
 import { parseDuration } from '../../proto/text/duration.ts';
 import { isUuid } from '../../proto/text/uuid.ts';
 import { aclSchema } from './settings/acl.ts';
+import { statusPageSchema } from './settings/status-page.ts';
 import { cipherList, tlsVersions } from './settings/tls-names.ts';
 import { watchSchema } from './settings/watches.ts';
 
@@ -208,6 +209,9 @@ export const fileKeys = z.strictObject({
       http: addresses.describe('Addresses of the HTTP API; overrides client_addr.'),
       https: addresses.describe('Addresses of the HTTP API over TLS; overrides client_addr.'),
       read_only: addresses.describe('Addresses of the read-only listener; overrides client_addr.'),
+      status_page: addresses.describe(
+        'Addresses of the listener for the status page; overrides client_addr.',
+      ),
       dns: addresses.describe('Addresses of the DNS server; overrides client_addr.'),
     })
     .partial()
@@ -219,6 +223,7 @@ export const fileKeys = z.strictObject({
       read_only: port.describe(
         'Web page for visitors, who can change nothing; HTTP without TLS; default: -1, disabled.',
       ),
+      status_page: port.describe('Only the public status page; HTTP without TLS; default: -1, disabled.'),
       serf_lan: port.min(0).describe('Gossip, UDP and TCP.'),
       server: port.min(0).describe('Server RPC.'),
       dns: port.describe('DNS, UDP and TCP; -1 disables it.'),
@@ -400,6 +405,7 @@ export const fileKeys = z.strictObject({
   notify: notifySchema.describe(
     'Notifications about problems. Only servers use it; it should be the same on all of them.',
   ),
+  status_page: statusPageSchema.describe('Public status page at /status of this agent. It needs no token.'),
   watches: z.array(watchSchema).describe('Handlers that run when services, nodes, checks or events change.'),
 });
 

@@ -12,21 +12,35 @@ import { ApiRequest, decodePath, noBody, parseTarget, type RequestParts } from '
 import { type ApiResponse, empty, type Headers, sendResponse, text } from './response.ts';
 import { type Route, type RouteContext, Router } from './route.ts';
 import { allRoutes } from './routes.ts';
+import { statusListenerRoutes } from './status-page.ts';
+
+/** What a listener serves. Default: everything. */
+export interface Restrictions {
+  /** For visitors of the web page: see `read-only.ts`. */
+  readonly readOnly?: boolean;
+  /** Only the public status page. */
+  readonly statusPage?: boolean;
+}
 
 export class RequestHandler {
   readonly #context: RouteContext;
   readonly #active: ActiveRequests;
-  readonly #router = new Router({ ...allRoutes, ...openApiRoutes });
+  readonly #router: Router;
   readonly #headers: Headers;
   readonly #readOnly: boolean;
 
-  constructor(context: RouteContext, active: ActiveRequests, readOnly: boolean) {
+  constructor(
+    context: RouteContext,
+    active: ActiveRequests,
+    { readOnly = false, statusPage = false }: Restrictions,
+  ) {
+    this.#router = new Router(statusPage ? statusListenerRoutes : { ...allRoutes, ...openApiRoutes });
     this.#context = context;
     this.#active = active;
     this.#readOnly = readOnly;
     const { acl, responseHeaders } = context.config();
     this.#headers = {
-      'X-Consul-Default-ACL-Policy': acl?.defaultPolicy ?? 'allow',
+      ...(statusPage ? {} : { 'X-Consul-Default-ACL-Policy': acl?.defaultPolicy ?? 'allow' }),
       ...(readOnly ? { 'X-Rollcall-Read-Only': 'true' } : {}),
       ...responseHeaders,
     };

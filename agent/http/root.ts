@@ -35,14 +35,14 @@ const pageHeaders: Headers = {
 
 export const rootRoutes = {
   'GET /': { access: 'anyone', handler: () => text(200, 'Consul Agent') },
-  'GET /ui': { access: 'anyone', handler: page },
-  'GET /ui/{any}': { access: 'anyone', handler: page },
+  'GET /ui': { access: 'anyone', handler: () => page('index.html') },
+  // The page reads the rest of the address itself.
+  'GET /ui/{any}': { access: 'anyone', handler: () => page('index.html') },
   'GET /ui/assets/{file}': { access: 'anyone', handler: asset },
 } satisfies Routes;
 
-/** Every address below `/ui` is the same page, which reads the rest of the address itself. */
-async function page(): Promise<ApiResponse> {
-  const html = await read('index.html');
+export async function page(file: 'index.html' | 'status.html'): Promise<ApiResponse> {
+  const html = await read(file);
   return html === null
     ? text(404, 'This installation has no web page: run `npm run build`.')
     : text(200, html, pageHeaders);
@@ -50,7 +50,7 @@ async function page(): Promise<ApiResponse> {
 
 /** The names contain a hash of the content. */
 async function asset({ param }: ApiRequest): Promise<ApiResponse> {
-  const type = /^[\w-]+\.([a-z]+)$/.exec(param)?.[1] ?? '';
+  const type = /^[\w-]{1,100}\.([a-z]+)$/.exec(param)?.[1] ?? '';
   const content = contentTypes[type] === undefined ? null : await read(`assets/${param}`);
   if (content === null) return text(404, 'no such file');
   const headers = {

@@ -31,6 +31,7 @@ import { notifyRoutes } from './notify/status.ts';
 import { remoteWorkRoutes } from './remote-work.ts';
 import { rootRoutes } from './root.ts';
 import type { Routes } from './route.ts';
+import { statusPageRoutes } from './status-page.ts';
 
 /** `openapi/document.ts` describes each of them, and does not compile without a description. */
 export const allRoutes = {
@@ -46,6 +47,7 @@ export const allRoutes = {
   ...statusRoutes,
   ...clusterStatusRoutes,
   ...gossipStatusRoutes,
+  ...statusPageRoutes,
   ...checkValueRoutes,
   ...remoteWorkRoutes,
   ...operatorRoutes,

@@ -12,7 +12,7 @@ import type { HttpContext } from './context.ts';
 import { EventFanOut } from './events/event-fan-out.ts';
 import { acceptWebSockets } from './events/event-websocket.ts';
 import type { HttpsOptions } from './https.ts';
-import { RequestHandler } from './request-handler.ts';
+import { RequestHandler, type Restrictions } from './request-handler.ts';
 import { rejectRequest } from './response.ts';
 
 const headerBytesMax = 16 * 1024;
@@ -31,18 +31,16 @@ export interface RunningHttp {
   stop(): Promise<void>;
 }
 
-export interface ListenerOptions {
+export interface ListenerOptions extends Restrictions {
   /** Default: HTTP without TLS. */
   readonly https?: HttpsOptions;
-  /** For visitors of the web page: see `read-only.ts`. */
-  readonly readOnly?: boolean;
 }
 
 /** Rejects with the error of Node.js (`EADDRINUSE`, `EADDRNOTAVAIL` …) when it cannot listen on the address. */
 export async function startHttp(
   httpContext: HttpContext,
   { host, port }: Endpoint,
-  { https, readOnly = false }: ListenerOptions = {},
+  { https, ...restrictions }: ListenerOptions = {},
 ): Promise<RunningHttp> {
   const { rpc, clock } = httpContext;
   const context = {
@@ -65,10 +63,10 @@ export async function startHttp(
   server.maxConnections = connectionsMax;
   limitConnections(server, () => context.config());
   const active = new ActiveRequests();
-  const handler = new RequestHandler(context, active, readOnly);
+  const handler = new RequestHandler(context, active, restrictions);
   server.on('request', (request, response) => void handler.handle(request, response));
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => rejectRequest(error, socket as Socket));
-  const endWebSockets = acceptWebSockets(server, context);
+  const endWebSockets = restrictions.statusPage ? () => {} : acceptWebSockets(server, context);
   server.listen({ host, port });
   await once(server, 'listening');
   return {

@@ -1,17 +1,17 @@
 /** The web page at `/ui` of every agent. */
 import { render } from 'preact';
-import { startLive } from './data/live.ts';
+import { hasData, isStale, startLive } from './data/live.ts';
 import { startSilences } from './data/silences.ts';
 import { startStatus, status } from './data/status.ts';
 import { CheckPage } from './pages/check.tsx';
 import { Cluster } from './pages/cluster.tsx';
 import { Events } from './pages/events.tsx';
+import { Checks, Nodes, Services } from './pages/lists.tsx';
+import { NoData } from './pages/no-data.tsx';
 import { NodePage } from './pages/node.tsx';
-import { Nodes } from './pages/nodes.tsx';
 import { Notifications } from './pages/notifications.tsx';
 import { Overview } from './pages/overview.tsx';
 import { ServicePage } from './pages/service.tsx';
-import { Services } from './pages/services.tsx';
 import { Freshness, TroubleBanner } from './parts/freshness.tsx';
 import { TokenForm } from './parts/token-form.tsx';
 import { href, path, startRouting } from './route.ts';
@@ -21,6 +21,7 @@ const menu = {
   '': 'Overview',
   services: 'Services',
   nodes: 'Nodes',
+  checks: 'Checks',
   events: 'Events',
   notifications: 'Notifications',
   cluster: 'Cluster',
@@ -28,6 +29,9 @@ const menu = {
 
 function View() {
   const [list = '', name, part, id] = path.value;
+  // This page needs no catalog, and is needed most when the servers are gone.
+  if (list === 'cluster') return <Cluster />;
+  if (!hasData.value) return <NoData />;
   if (list === 'nodes' && name !== undefined && part === 'checks' && id !== undefined) {
     return <CheckPage key={`${name} ${id}`} node={name} id={id} />;
   }
@@ -35,7 +39,7 @@ function View() {
   if (list === 'services') return name === undefined ? <Services /> : <ServicePage key={name} name={name} />;
   if (list === 'events') return <Events />;
   if (list === 'notifications') return <Notifications />;
-  if (list === 'cluster') return <Cluster />;
+  if (list === 'checks') return <Checks />;
   if (list === '') return <Overview />;
   return (
     <>
@@ -71,7 +75,7 @@ function Page() {
         </nav>
       </header>
       <TroubleBanner />
-      <main id="main">
+      <main id="main" class={isStale.value && list !== 'cluster' ? 'stale' : ''}>
         <View />
       </main>
       <footer>

@@ -25,7 +25,7 @@ export function query(name: string): string {
   return url.value.searchParams.get(name) ?? '';
 }
 
-/** Changes the address without an entry in the history of the browser: it is called while somebody types. */
+/** Changes the address without an entry in the history of the browser: it is called for each key press. */
 export function setQuery(name: string, value: string): void {
   const next = new URL(url.peek());
   if (value === '') next.searchParams.delete(name);

@@ -1,7 +1,7 @@
 /** The title and the icon of the tab have the number of problems. */
 import { effect } from '@preact/signals';
-import { problems } from './data/live.ts';
-import { status, trouble } from './data/status.ts';
+import { hasData, isStale, problems } from './data/live.ts';
+import { status } from './data/status.ts';
 import { path } from './route.ts';
 
 const colors = { bad: '#b3261e', warn: '#a86a00', good: '#2f7d4f' };
@@ -9,19 +9,19 @@ const colors = { bad: '#b3261e', warn: '#a86a00', good: '#2f7d4f' };
 export function startTitle(): void {
   effect(() => {
     const open = problems.value.filter(({ expected }) => expected === undefined);
-    const count = trouble.value === null ? `${open.length}` : '!';
+    const count = isStale.value ? '!' : hasData.value ? `${open.length}` : '?';
     const subject = path.value.findLast((part) => part !== 'checks') ?? status.value?.Datacenter ?? '';
     document.title = [count === '0' ? '' : `(${count})`, subject, 'rollcall'].filter(Boolean).join(' ');
-    const isBad = trouble.value !== null || open.some(({ status }) => status !== 'warning');
+    const isBad = isStale.value || open.some(({ status }) => status !== 'warning');
     setIcon(
-      count === '0' ? '✓' : count.length > 2 ? '99' : count,
+      count === '0' ? '✓' : count.length > 3 ? '1k+' : count,
       colors[isBad ? 'bad' : count === '0' ? 'good' : 'warn'],
     );
   });
 }
 
 function setIcon(text: string, color: string): void {
-  const svg = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32"><rect width="32" height="32" rx="8" fill="${color}"/><text x="16" y="23" font-family="sans-serif" font-size="20" font-weight="700" fill="#fff" text-anchor="middle">${text}</text></svg>`;
+  const svg = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32"><rect width="32" height="32" rx="8" fill="${color}"/><text x="16" y="23" font-family="sans-serif" font-size="${text.length > 2 ? 15 : 20}" font-weight="700" fill="#fff" text-anchor="middle">${text}</text></svg>`;
   const link = document.querySelector<HTMLLinkElement>('link[rel=icon]');
   if (link !== null) link.href = `data:image/svg+xml,${encodeURIComponent(svg)}`;
 }

@@ -14,6 +14,7 @@ export default defineConfig({
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
     rollupOptions: {
+      input: ['index.html', 'status.html'].map((file) => fileURLToPath(new URL(file, import.meta.url))),
       output: {
         banner: '/*! Contains Preact and @preact/signals, © 2015-present Jason Miller, MIT License */',
       },

@@ -36,3 +36,11 @@ checks:
         if [ "$used" -ge 99 ]; then exit 2; elif [ "$used" -ge 97 ]; then exit 1; fi
     interval: 5s
     timeout: 2s
+
+# Published at /status.
+status_page:
+  title: Demo status
+  groups:
+    - name: Website
+      services:
+        - { service: shop, name: Online shop }

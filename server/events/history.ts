@@ -1,15 +1,19 @@
-/** History of one check or node from the event log: status changes, their number and the uptime. */
+/** History of one check, node or service from the event log: status changes, their number and the uptime. */
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/ports.ts';
-import type { HistoryAnswer, HistoryQuery, HistorySpan } from '../../proto/rpc.ts';
+import type { HistoryAnswer, HistoryQuery, HistorySpan, ServiceHistoryAnswer } from '../../proto/rpc.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';
+import { availabilityNow, availabilityOverTime, instancesOf } from './availability.ts';
 import { HistoryIndex, type HistorySource, type Timeline } from './history-index.ts';
 
 /** Maximum number of spans in one answer; the oldest are omitted. */
 const spansMax = 10_000;
 /** Number of newest spans that include the output, which is read from the log. */
 const outputsMax = 1_000;
+/** Maximum number of spans of a service, and of the changes from which they are computed. The oldest are omitted. */
+const serviceSpansMax = 1_000;
+const serviceChangesMax = 50_000;
 /** Statuses that count as up. Unknown ones count neither as up nor as down. */
 const upStatuses = new Set(['passing', 'alive']);
 const unknownStatuses = new Set(['', 'pending']);
@@ -18,7 +22,7 @@ export interface HistoryPorts {
   readonly source: HistorySource;
   readonly clock: Clock;
   state(): {
-    readonly catalog: Pick<Catalog, 'node' | 'check'>;
+    readonly catalog: Catalog;
     readonly events: { readonly gaps: readonly Gap[] };
   };
 }
@@ -53,26 +57,49 @@ export class History {
     await this.#index.catchUp();
     const { last: offset, logId } = source;
     const knownMs = await this.#knownFromMs();
-    const present = this.#present(query);
-    const timeline = this.#index.timeline(query.node, query.check);
     const untilMs = clock.wallMs();
-    const restored = this.#restored(timeline, present);
-    const spans =
-      timeline === undefined || timeline.offsets.length === 0
-        ? unchanged(timeline?.before ?? present?.status ?? '', present?.sinceMs ?? knownMs, query.sinceMs)
-        : spansOf(timeline, present !== null, restored, knownMs, { fromMs: query.sinceMs, untilMs });
+    const { spans, present, statusSinceMs } = this.#spans(query, knownMs, untilMs);
     return {
       spans: await this.#shown(spans, present),
       changes: spans.filter((span) => span.offset !== 0 && span.fromMs > query.sinceMs).length,
       ...shares(spans, untilMs),
       untilMs,
-      statusSinceMs: restored?.fromMs ?? timeline?.timesMs.at(-1) ?? present?.sinceMs ?? null,
+      statusSinceMs,
       leaderless:
         query.check === '' ? this.#index.leaderLosses.filter(({ toMs }) => toMs > query.sinceMs) : [],
       truncated: knownMs > query.sinceMs || spans.length > spansMax,
       offset,
       logId,
     };
+  }
+
+  /** Uses the instances and checks that are registered now: events do not have the name of a service. */
+  async readService(name: string, sinceMs: number): Promise<ServiceHistoryAnswer> {
+    await this.#index.catchUp();
+    const knownMs = await this.#knownFromMs();
+    const untilMs = this.#ports.clock.wallMs();
+    const instances = instancesOf(this.#ports.state().catalog, name);
+    const times = instances.flatMap(({ node, parts }) =>
+      parts.map(({ check }) => this.#index.timeline(node, check)?.timesMs ?? []),
+    );
+    const fromMs = limitPeriod(times, sinceMs, untilMs);
+    const spans = availabilityOverTime(
+      instances,
+      (node, check) => this.#spans({ node, check, sinceMs: fromMs }, knownMs, untilMs).spans,
+    );
+    return { status: availabilityNow(instances), spans: spans.slice(-serviceSpansMax), untilMs };
+  }
+
+  #spans(query: HistoryQuery, knownMs: number, untilMs: number) {
+    const present = this.#present(query);
+    const timeline = this.#index.timeline(query.node, query.check);
+    const restored = this.#restored(timeline, present);
+    const spans =
+      timeline === undefined || timeline.offsets.length === 0
+        ? unchanged(timeline?.before ?? present?.status ?? '', present?.sinceMs ?? knownMs, query.sinceMs)
+        : spansOf(timeline, present !== null, restored, knownMs, { fromMs: query.sinceMs, untilMs });
+    const statusSinceMs = restored?.fromMs ?? timeline?.timesMs.at(-1) ?? present?.sinceMs ?? null;
+    return { spans, present, statusSinceMs };
   }
 
   /** Start of the known history; 0 when all events are stored. */
@@ -128,6 +155,16 @@ export class History {
       throw error;
     }
   }
+}
+
+/** Halves the period until it has few enough changes, and returns its start. Sorting millions of changes would block the server. */
+function limitPeriod(times: ReadonlyArray<readonly number[]>, sinceMs: number, untilMs: number): number {
+  const changesAfter = (ms: number) =>
+    times.reduce((sum, list) => sum + list.length - 1 - list.findLastIndex((atMs) => atMs <= ms), 0);
+  let fromMs = sinceMs;
+  while (fromMs < untilMs && changesAfter(fromMs) > serviceChangesMax)
+    fromMs = Math.ceil((fromMs + untilMs) / 2);
+  return fromMs;
 }
 
 /** The status has not changed as far as the log shows. */

@@ -1,4 +1,7 @@
-/** The web page in a real browser. Screenshots are written to `.rollcall/screenshots/`. */
+/** The web page in a real browser. Screenshots are written to `screenshots/` beside the reports of CI, or in `.rollcall/`. */
+
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import axe, { type AxeResults } from 'axe-core';
 import { type Browser, chromium, type Page } from 'playwright-core';
@@ -8,8 +11,17 @@ import { type TestAgent, TestFleet } from './agents.ts';
 
 /** For every step: a busy machine may take long. */
 const timeout = 120_000;
-const screenshots = fileURLToPath(new URL('../../.rollcall/screenshots/', import.meta.url));
+const reports =
+  process.env.ROLLCALL_TEST_REPORT_DIR ?? fileURLToPath(new URL('../../.rollcall', import.meta.url));
 const markup = '<img src="x" onerror="document.title = 1">';
+const config = `
+enable_local_script_checks: true
+checks: [{id: queue, name: mail queue, args: [echo, empty], interval: 1h, timeout: 1m, status: passing, labels: {team: mail}}]
+status_page:
+  title: Example status
+  groups: [{name: Website, services: [{service: shop, name: Online shop}]}]
+  incidents: [{title: Orders fail, text: We are investigating., start: 2026-01-01T10:00:00Z}]
+`;
 
 describeWithPeers('the web page', ['chromium'], () => {
   let fleet: TestFleet;
@@ -22,7 +34,9 @@ describeWithPeers('the web page', ['chromium'], () => {
   beforeAll(async () => {
     fleet = await TestFleet.create();
     [server] = (await fleet.startServers(1)) as [TestAgent];
-    web = await fleet.start('web', ['--join', server.gossip]);
+    const file = join(fleet.folder, 'web.yaml');
+    await writeFile(file, config);
+    web = await fleet.start('web', ['--join', server.gossip, '--config', file]);
     await fleet.until('the agent responds', () => web.get('/v1/agent/self'));
     const Checks = [{ CheckID: 'shop-http', Name: 'shop answers', TTL: '1h' }];
     await web.fetch('PUT', '/v1/agent/service/register', { Name: 'shop', Tags: ['http'], Checks });
@@ -70,7 +84,7 @@ describeWithPeers('the web page', ['chromium'], () => {
   async function photograph(name: string): Promise<void> {
     for (const [size, width, height] of [['desktop', 1440, 900] as const, ['phone', 390, 844] as const]) {
       await page.setViewportSize({ width, height });
-      await page.screenshot({ path: `${screenshots}${name}-${size}.png`, timeout });
+      await page.screenshot({ path: join(reports, 'screenshots', `${name}-${size}.png`), timeout });
       const contentWidth = await page.evaluate('document.documentElement.scrollWidth');
       expect(contentWidth, `${name} on a ${size}`).toBe(width);
     }
@@ -106,10 +120,12 @@ describeWithPeers('the web page', ['chromium'], () => {
     ['overview', '/ui', '1 problem', 'shop answers'],
     ['check', '/ui/nodes/web/checks/shop-http', 'shop answers', 'Passing by day'],
     ['node', '/ui/nodes/web', 'web', 'Alive by day'],
-    ['service', '/ui/services/shop', 'shop', 'shop answers'],
+    ['service', '/ui/services/shop', 'shop', 'Available by day'],
+    ['checks', '/ui/checks', 'Checks', 'mail queue'],
+    ['status-page', '/status', 'Example status', 'All services are down'],
     ['services', '/ui/services', 'Services', 'shop'],
     ['nodes', '/ui/nodes', 'Nodes', 'server-1'],
-    ['events', '/ui/events?status=critical', 'Events', 'shop-http'],
+    ['events', '/ui/events?status=critical', 'Events', 'shop answers'],
     ['notifications', '/ui/notifications', 'Notifications', 'has no notify'],
     ['cluster', '/ui/cluster', 'Cluster', 'Members, as web sees them'],
   ])('%s: fits on a phone, and people with a screen reader can use it', async (name, path, heading, text) => {
@@ -122,11 +138,68 @@ describeWithPeers('the web page', ['chromium'], () => {
     expect(await findBarriers(...schemes)).toEqual([]);
   });
 
+  test('filters by label and tag, and groups; the address keeps the selection', async () => {
+    await open('/ui/checks', 'Checks');
+    await page.getByLabel('Label', { exact: true }).selectOption('team=mail');
+    await page.reload();
+    await page.getByText('1 of 2').waitFor();
+    expect(await page.locator('tbody a').allTextContents()).toEqual(['mail queue']);
+    await open('/ui/checks?tag=http&group=team', 'Checks');
+    await page.locator('summary', { hasText: 'No team' }).press('Enter');
+    await page.getByRole('link', { name: 'shop answers' }).waitFor();
+    expect(await page.locator('.group').count()).toBe(1);
+  });
+
+  test('runs a check, silences it and starts maintenance, with the keyboard', async () => {
+    const press = (name: string) => page.getByRole('button', { name, exact: true }).press('Enter');
+    const submit = async (form: string) => {
+      await press(form);
+      await page.getByLabel('Reason').fill('new disk');
+      await page.getByLabel('Your name').fill('Ada');
+      await page.keyboard.press('Enter');
+    };
+    await open('/ui/nodes/web/checks/queue', 'mail queue');
+    await press('Run now');
+    await page.getByText(/passing after \d+ ms: empty/).waitFor();
+    await submit('Silence …');
+    await page.getByText('by Ada: new disk').waitFor();
+    await press('End the silence');
+    await page.getByText('by Ada: new disk').waitFor({ state: 'detached' });
+    await open('/ui/services/shop', 'shop');
+    await submit('Maintenance …');
+    await page.getByText('In maintenance: new disk (Ada)').waitFor();
+    await press('End maintenance');
+    await page.getByText('In maintenance').waitFor({ state: 'detached' });
+    expect(errors).toEqual([]);
+  });
+
+  test('asks for a token if access control hides the catalog', async () => {
+    const secret = '11111111-2222-3333-4444-555555555555';
+    const file = join(fleet.folder, 'acl.yaml');
+    await writeFile(
+      file,
+      `acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${secret}}}`,
+    );
+    const locked = await fleet.start('locked', ['--dev', '--config', file]);
+    await fleet.until('the token works', () => locked.get(`/v1/acl/token/self?token=${secret}`));
+    await page.goto(`${locked.url}/ui`);
+    await waitForHeading('An access token is needed');
+    await page.getByLabel('Token').fill(secret);
+    await page.keyboard.press('Enter');
+    await waitForHeading('Everything is passing');
+    await locked.process.kill();
+  });
+
   test('says that nothing is recorded when the servers are gone, and then that its agent is gone', async () => {
     await open('/ui', '1 problem');
     await server.process.kill();
     await page.getByText('The only server is gone: nothing is recorded').waitFor();
     await photograph('no-servers');
+    expect(await findBarriers('dark')).toEqual([]);
+    await fleet.until(
+      'the status page is stale',
+      async () => (await web.get<{ Stale: boolean }>('/v1/status/page'))?.Stale,
+    );
     await web.process.kill();
     await page.getByText('The agent web does not respond').waitFor();
     await photograph('no-agent');

@@ -1,6 +1,7 @@
-/** `/v1/events/history`: the changes of one node or check over time, and its uptime. */
+/** `/v1/events/history`: the changes of one node, check or service over time, and its uptime. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Rpc, RpcCalls } from '../../../proto/rpc.ts';
+import type { Availability } from '../../../proto/schema/status-page.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -9,6 +10,10 @@ import { positionHeaders } from './event-request.ts';
 
 export const historyRoutes = {
   'GET /v1/events/history': { access: { inHandler: ['node:read', 'service:read'] }, handler: history },
+  'GET /v1/events/history/service/{service}': {
+    access: { inHandler: ['service:read'] },
+    handler: serviceHistory,
+  },
 } satisfies Routes;
 
 const sinceDefaultMs = 24 * 3_600_000;
@@ -43,6 +48,27 @@ async function requireCheckRead(
   const { rows } = await rpc.call('catalog.query', { query, mode: 'default', maxStaleMs: null });
   const service = rows.checks.find(({ id }) => id === check)?.serviceName ?? '';
   if (service !== '') access.require('service:read', service);
+}
+
+/** `[?since=24h|RFC3339]`. The response names no nodes, so the right to the service is enough. */
+async function serviceHistory(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse> {
+  const name = request.required('Missing service name');
+  request.access.require('service:read', name);
+  return json(await readAvailability(rpc, name, parseSince(request.get('since'), clock.wallMs())));
+}
+
+export async function readAvailability(rpc: Rpc, name: string, sinceMs: number): Promise<Availability> {
+  const { status, spans, untilMs } = await rpc.call(
+    'events.serviceHistory',
+    { name, sinceMs },
+    { timeoutMs },
+  );
+  const starts = spans.map(({ fromMs }) => isoTime(fromMs));
+  return {
+    Status: status,
+    Until: isoTime(untilMs),
+    Spans: spans.map((span, at) => ({ Status: span.status, From: starts[at]!, To: starts[at + 1] ?? '' })),
+  };
 }
 
 export type History = ReturnType<typeof historyJson>;

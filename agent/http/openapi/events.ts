@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { healthEvent } from '../../../proto/schema/event.ts';
 import { localEvent } from '../../../proto/schema/local-event.ts';
+import { availability, statusPage } from '../../../proto/schema/status-page.ts';
 import { acknowledgement, incidentAck, silence } from '../body-schemas.ts';
 import { catalogService, check, count, node } from './catalog-shapes.ts';
 import { blocking, eventFilter, type Operations } from './operation.ts';
@@ -95,6 +96,15 @@ export const eventOperations = {
       Uptime: z.number().min(0).max(1).nullable(),
       Spans: z.array(span),
     }),
+  },
+  'GET /v1/events/history/service/{service}': {
+    summary: 'The availability of a service over time.',
+    query: { since: 'A duration such as `24h` (the default), or a time.' },
+    answer: availability,
+  },
+  'GET /v1/status/page': {
+    summary: 'The data of the public status page; status 404 without `status_page`.',
+    answer: statusPage,
   },
   'GET /v1/events/local': {
     summary: 'Events that the agent received by gossip, without the servers.',

@@ -130,6 +130,7 @@ export const operatorOperations = {
   },
   'GET /metrics': { summary: 'Metrics for Prometheus.', answer: 'text/plain' },
   'GET /': { summary: "Consul's greeting.", answer: 'text/plain' },
+  'GET /status': { summary: 'The public status page.', answer: 'text/html' },
   'GET /ui': { summary: 'The web page.', answer: 'text/html' },
   'GET /ui/{any}': { summary: 'The web page.', answer: 'text/html' },
   'GET /ui/assets/{file}': { summary: 'A file of the web page.', answer: 'text/javascript' },

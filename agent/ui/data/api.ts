@@ -17,6 +17,8 @@ export function tokenHeaders(): Record<string, string> {
 
 /** The agent has refused a request because of the token, or because there is none. */
 export const needsToken = signal(false);
+/** Access control hides what the token may not read. */
+export const deniesByDefault = signal(false);
 /** This address of the agent accepts no changes (`ports.read_only`). */
 export const isReadOnly = signal(false);
 
@@ -39,15 +41,17 @@ export async function request<T>(
     method = 'GET',
     body,
     timeoutMs = timeoutMsDefault,
-  }: { method?: string; body?: unknown; timeoutMs?: number } = {},
+    signal: stop,
+  }: { method?: string; body?: unknown; timeoutMs?: number; signal?: AbortSignal } = {},
 ): Promise<T> {
   const response = await fetch(path, {
     method,
     headers: tokenHeaders(),
-    signal: AbortSignal.timeout(timeoutMs),
+    signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(stop ? [stop] : [])]),
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
   isReadOnly.value = response.headers.has('X-Rollcall-Read-Only');
+  deniesByDefault.value = response.headers.get('X-Consul-Default-ACL-Policy') === 'deny';
   const text = await response.text();
   if (response.status === 403 && /acl|token|permission/i.test(text)) needsToken.value = true;
   if (!response.ok) throw new ApiError(response.status, text);

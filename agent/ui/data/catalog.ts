@@ -101,6 +101,16 @@ export function isMaintenance({ id }: { readonly id: string }): boolean {
   return id === nodeMaintenance || id.startsWith(serviceMaintenancePrefix);
 }
 
+/** The agent runs the check, so it can be run now and has a duration. */
+export function hasRuns({ type }: Check): boolean {
+  return !['ttl', 'alias', 'maintenance', ''].includes(type);
+}
+
+/** Without the checks that stand for maintenance. */
+export function checksOf(node: Node): Check[] {
+  return [...node.checks.values()].filter((check) => !isMaintenance(check));
+}
+
 function maintenanceCheck({ Node, Check: id, Service, Output, Time }: HealthEvent): Check {
   const texts = { name: 'Maintenance', notes: Output, output: '', type: 'maintenance', service: '' };
   const service = { serviceId: Service, tags: [], labels: {} };

@@ -5,12 +5,13 @@
 import { computed, signal } from '@preact/signals';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { connect } from '../../client/index.ts';
-import { request, tokenHeaders } from './api.ts';
+import { deniesByDefault, needsToken, request, tokenHeaders } from './api.ts';
 import type { ApiSnapshot } from './api-types.ts';
 import { Catalog } from './catalog.ts';
 import { findProblems } from './problems.ts';
 import { listServices } from './services.ts';
 import { silences } from './silences.ts';
+import { status, trouble } from './status.ts';
 
 /** Changes within this time are drawn together. */
 const drawEveryMs = 200;
@@ -21,6 +22,8 @@ const retryMs = 3_000;
 /** A hidden tab asks for new events instead of keeping a connection: browsers allow six of them to one agent. */
 const hiddenEveryMs = 10_000;
 const recentMax = 500;
+/** The stream has this long to deliver an event that the server has. A proxy that buffers responses never delivers it. */
+const lagMsMax = 15_000;
 
 /** Changes when the catalog has changed; the object stays the same. */
 const drawn = signal<{ readonly catalog: Catalog | null }>({ catalog: null });
@@ -36,6 +39,13 @@ export const services = computed(() => {
 export const recentEvents = signal<readonly HealthEvent[]>([]);
 /** Why the catalog cannot be loaded; '' if it can. */
 export const loadError = signal('');
+/** The page may not show the current state. */
+export const isStale = computed(() => trouble.value !== null || loadError.value !== '');
+/** A cluster has at least one node, so an empty catalog means that the token may read nothing. */
+export const hasData = computed(() => (drawn.value.catalog?.nodes.size ?? 0) > 0);
+export const isUnreadable = computed(
+  () => !hasData.value && (needsToken.value || (deniesByDefault.value && drawn.value.catalog !== null)),
+);
 
 /** Subscribes the component to changes of the catalog. */
 export function useCatalog(): Catalog | null {
@@ -72,7 +82,8 @@ async function load(): Promise<Position & { readonly restMs: number }> {
 }
 
 function receive(event: HealthEvent): void {
-  recentEvents.value = [event, ...recentEvents.peek()].slice(0, recentMax);
+  const recent = recentEvents.peek();
+  if (event.Offset > (recent[0]?.Offset ?? 0)) recentEvents.value = [event, ...recent].slice(0, recentMax);
   if (current?.apply(event) === false) isOutdated = true;
   else drawSoon();
 }
@@ -82,7 +93,12 @@ async function followFrom({ after, log, restMs }: Position & { readonly restMs: 
   const restUntilMs = performance.now() + restMs;
   const client = connect(location.origin, { headers: tokenHeaders(), retryMsMax: retryMs });
   let position = after;
-  const mustReload = () => isOutdated && performance.now() >= restUntilMs;
+  let awaited = { offset: after, sinceMs: 0 };
+  const mustReload = () => {
+    const nowMs = performance.now();
+    if (position >= awaited.offset) awaited = { offset: status.peek()?.LastOffset ?? 0, sinceMs: nowMs };
+    return (isOutdated || nowMs - awaited.sinceMs > lagMsMax) && nowMs >= restUntilMs;
+  };
   while (!mustReload()) {
     const stop = new AbortController();
     const isHidden = document.hidden;
@@ -116,17 +132,16 @@ function untilShown(timeoutMs: number): Promise<void> {
 }
 
 async function loadRecent(): Promise<void> {
-  const events = await request<HealthEvent[]>('/v1/events?last=100');
+  const events = await request<HealthEvent[]>(`/v1/events?last=${recentMax}`);
   recentEvents.value = events.reverse();
 }
 
 export async function startLive(): Promise<void> {
-  let hasRecent = false;
   for (;;) {
     try {
       const position = await load();
-      if (!hasRecent) await loadRecent();
-      hasRecent = true;
+      // The stream starts at the snapshot, so it skips the events since the previous stream.
+      await loadRecent();
       await followFrom(position);
     } catch (error) {
       loadError.value = error instanceof Error ? error.message : String(error);

@@ -1,29 +1,36 @@
 import { useEffect, useState } from 'preact/hooks';
 import { request } from './api.ts';
 
-/** Reads the path now and again every `everyMs`, while the tab is visible. An error is a text; the value before it is lost. */
+/**
+ * Reads the path now, when `version` changes, and every `everyMs` while the tab is visible. Returns the value or the text of the error, and a
+ * function that reads again.
+ */
 export function usePolled<T extends object>(
   path: string,
   everyMs: number,
+  version?: unknown,
 ): readonly [T | string | undefined, () => void] {
   const [value, setValue] = useState<T | string>();
   const [round, setRound] = useState(0);
-  // `round` starts a new reading at once.
   useEffect(() => {
-    let isCurrent = true;
-    const read = () => {
-      if (document.hidden && round === 0) return;
-      request<T>(path).then(
-        (found) => isCurrent && setValue(found),
-        (error: Error) => isCurrent && setValue(error.message),
-      );
+    const stop = new AbortController();
+    let isReading = false;
+    const read = async () => {
+      // Requests wait while there is no leader, and a browser has only six connections to the agent.
+      if (isReading) return;
+      isReading = true;
+      const found = await request<T>(path, { signal: stop.signal }).catch((error: Error) => error.message);
+      isReading = false;
+      if (!stop.signal.aborted) setValue(found);
     };
-    read();
-    const timer = setInterval(read, everyMs);
+    const readIfVisible = () => document.hidden || void read();
+    void read();
+    const timer = setInterval(readIfVisible, everyMs);
+    document.addEventListener('visibilitychange', readIfVisible, { signal: stop.signal });
     return () => {
-      isCurrent = false;
+      stop.abort();
       clearInterval(timer);
     };
-  }, [path, everyMs, round]);
+  }, [path, everyMs, round, version]);
   return [value, () => setRound(round + 1)];
 }

@@ -1,5 +1,12 @@
 /** What is wrong now: the failed nodes, and the bad checks of the others. */
-import { type Catalog, type Check, isMaintenance, maintenanceReason, type Node } from './catalog.ts';
+import {
+  type Catalog,
+  type Check,
+  checksOf,
+  isMaintenance,
+  maintenanceReason,
+  type Node,
+} from './catalog.ts';
 import { findSilence, type Silence } from './silence-match.ts';
 
 export interface Problem {
@@ -9,7 +16,7 @@ export interface Problem {
   readonly status: string;
   readonly sinceMs: number;
   readonly output: string;
-  /** Why nobody has to act, such as maintenance; undefined if somebody has to. */
+  /** The maintenance or silence that covers it; undefined for an open problem. */
   readonly expected: string | undefined;
 }
 
@@ -48,13 +55,24 @@ function expectedReason(
   return silence && `Silenced by ${silence.By}: ${silence.Reason}`;
 }
 
-function unknownChecks({ checks }: Node): string {
-  const count = [...checks.values()].filter((check) => !isMaintenance(check)).length;
+function unknownChecks(node: Node): string {
+  const count = checksOf(node).length;
   if (count === 0) return '';
   return count === 1 ? '; its check has no results' : `; its ${count} checks have no results`;
 }
 
-const statusOrder = [...badStatuses, 'maintenance', 'pending', 'passing', 'alive', 'left'];
+const statusOrder = [
+  'failed',
+  'critical',
+  'stale',
+  'degraded',
+  'warning',
+  'maintenance',
+  'pending',
+  'passing',
+  'alive',
+  'left',
+];
 
 /** Status of something that has several checks: that of the worst. */
 export function worstStatus(statuses: Iterable<string>): string {

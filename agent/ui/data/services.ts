@@ -27,8 +27,19 @@ export function listServices(catalog: Catalog): ServiceSummary[] {
       name,
       tags: [...new Set(all.flatMap(({ tags }) => tags))].sort(),
       instances: all,
-      good: all.filter(({ status }) => status === 'passing' || status === 'warning').length,
-      status: worstStatus(all.map(({ status }) => status)),
+      good: all.filter(isHealthy).length,
+      status: serviceStatus(all),
     }))
     .sort((a, b) => a.name.localeCompare(b.name));
+}
+
+function isHealthy({ status }: Instance): boolean {
+  return status === 'passing' || status === 'warning';
+}
+
+/** One failed instance of fifty must not look like a service that is down. */
+function serviceStatus(instances: readonly Instance[]): string {
+  const worst = worstStatus(instances.map(({ status }) => status));
+  if (!['failed', 'critical', 'stale'].includes(worst)) return worst;
+  return instances.some(isHealthy) ? 'degraded' : 'critical';
 }

@@ -1,4 +1,4 @@
-/** Silences (`/v1/silences`): nobody is notified of what they match. */
+/** Silences (`/v1/silences`): matching problems send no notifications. */
 import { signal } from '@preact/signals';
 import { request } from './api.ts';
 import type { Silence } from './silence-match.ts';

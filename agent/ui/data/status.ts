@@ -23,7 +23,12 @@ const clockSkewMs = signal(0);
 export const agentNowMs = computed(() => nowMs.value + clockSkewMs.value);
 
 export const trouble = computed<Trouble | null>(() =>
-  describeTrouble({ status: status.value, isLost: isLost.value, silentMs: nowMs.value - heardMs.value }),
+  describeTrouble({
+    status: status.value,
+    isLost: isLost.value,
+    silentMs: nowMs.value - heardMs.value,
+    leaderlessMs: nowMs.value - (recordedMs.value || performance.timeOrigin),
+  }),
 );
 
 export interface OtherPage {

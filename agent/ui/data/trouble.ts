@@ -9,16 +9,21 @@ export interface Trouble {
 
 /** A single lost request is no reason for an alarm. */
 const silentMsMax = 6_000;
+/** An election takes a few seconds. */
+const electionMsMax = 20_000;
 
 export function describeTrouble({
   status,
   isLost,
   silentMs,
+  leaderlessMs,
 }: {
   readonly status: ClusterStatus | null;
   readonly isLost: boolean;
   /** Time since the last response of the agent. */
   readonly silentMs: number;
+  /** Time for which the page has seen no leader. */
+  readonly leaderlessMs: number;
 }): Trouble | null {
   if (isLost && (silentMs > silentMsMax || status === null)) {
     const name = status === null ? 'This agent' : `The agent ${status.Agent}`;
@@ -40,5 +45,12 @@ export function describeTrouble({
       Servers.length === 1 ? 'The only server is gone' : `${gone} of ${Servers.length} servers are gone`;
     return { kind: 'no quorum', title: `${count}: nothing is recorded`, text: kept };
   }
-  return { kind: 'no leader', title: 'The servers are electing a leader', text: kept };
+  const kind = leaderlessMs > electionMsMax ? 'no quorum' : 'no leader';
+  if (status.Error !== '')
+    return { kind, title: `The agent ${status.Agent} reaches no server`, text: status.Error };
+  const title =
+    kind === 'no leader'
+      ? 'The servers are electing a leader'
+      : 'The servers have no leader: nothing is recorded';
+  return { kind, title, text: kept };
 }

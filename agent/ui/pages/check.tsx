@@ -1,15 +1,15 @@
 import { useEffect, useState } from 'preact/hooks';
 import { request } from '../data/api.ts';
 import type { ApiCheck } from '../data/api-types.ts';
-import { type Check, maintenanceReason } from '../data/catalog.ts';
+import { type Check, hasRuns, maintenanceReason } from '../data/catalog.ts';
 import { useCatalog } from '../data/live.ts';
+import { CheckHistory } from '../history/history.tsx';
+import { Values } from '../history/values.tsx';
 import { Actions } from '../parts/actions.tsx';
-import { History } from '../parts/history.tsx';
 import { Output } from '../parts/output.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { At, Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
-import { Values } from '../parts/values.tsx';
 import { nodeHref, serviceHref } from '../route.ts';
 
 const outputEveryMs = 10_000;
@@ -27,7 +27,7 @@ export function CheckPage({ node: nodeName, id }: { node: string; id: string }) 
         ) : (
           <>
             <Status status={node?.state === 'failed' ? 'failed' : check.status} />{' '}
-            <Since ms={check.sinceMs} />{' '}
+            <Since ms={node?.state === 'failed' ? node.sinceMs : check.sinceMs} />{' '}
           </>
         )}
         <span class="quiet">
@@ -47,16 +47,12 @@ export function CheckPage({ node: nodeName, id }: { node: string; id: string }) 
       {reason !== undefined && <p class="banner">In maintenance: {reason}</p>}
       {check !== undefined && <SilenceNote node={node!} check={check} />}
       {check !== undefined && (
-        <Actions
-          node={nodeName}
-          check={id}
-          canRun={!['ttl', 'alias', ''].includes(check.type) && node?.state === 'alive'}
-        />
+        <Actions node={nodeName} check={id} canRun={hasRuns(check) && node?.state === 'alive'} />
       )}
       {check !== undefined && <NewestOutput check={check} />}
       {check !== undefined && check.notes !== '' && <p>{check.notes}</p>}
-      {check !== undefined && <Values node={nodeName} check={id} />}
-      <History node={nodeName} check={id} version={`${check?.status} ${check?.sinceMs}`} />
+      {check !== undefined && <Values checks={[check]} />}
+      <CheckHistory node={nodeName} check={id} version={`${node?.sinceMs} ${check?.sinceMs}`} />
     </>
   );
 }

@@ -1,9 +1,7 @@
 import { usePolled } from '../data/polled.ts';
 import { status } from '../data/status.ts';
-import { Gossip } from '../parts/gossip.tsx';
-import { Since } from '../parts/since.tsx';
-import { Status } from '../parts/status.tsx';
-import { nodeHref } from '../route.ts';
+import { Gossip, memberColumns } from '../parts/gossip.tsx';
+import { Table } from '../parts/table.tsx';
 
 /** `/v1/operator/autopilot/state`, which has status 200 also if a server is unhealthy. */
 interface Autopilot {
@@ -22,7 +20,7 @@ const everyMs = 5_000;
 
 export function Cluster() {
   const [found] = usePolled<Autopilot>('/v1/operator/autopilot/state', everyMs);
-  const autopilot = typeof found === 'object' ? found : undefined;
+  const autopilot = typeof found === 'object' && status.value?.Leader !== '' ? found : undefined;
   const { Servers: servers = [], Leader = '', Term = 0, LastOffset = 0 } = status.value ?? {};
   const details = new Map(Object.values(autopilot?.Servers ?? {}).map((server) => [server.Name, server]));
   const newestIndex = Math.max(0, ...[...details.values()].map(({ LastIndex }) => LastIndex));
@@ -30,49 +28,24 @@ export function Cluster() {
     <>
       <h1 tabIndex={-1}>Cluster</h1>
       <p class="lead">
-        {Leader === '' ? 'There is no leader.' : `${Leader} leads since term ${Term}.`}{' '}
+        {Leader === '' ? 'There is no leader.' : `${Leader} is the leader in term ${Term}.`}{' '}
         {autopilot !== undefined && Leader !== '' && <Tolerance count={autopilot.FailureTolerance} />}{' '}
         <span class="quiet">{LastOffset.toLocaleString()} events so far.</span>
       </p>
-      <div class="scroll">
-        <table>
-          <thead>
-            <tr>
-              <th>State</th>
-              <th>Server</th>
-              <th>Role</th>
-              <th>Log position</th>
-              <th>Behind by</th>
-              <th>Last contact</th>
-              <th>Address</th>
-            </tr>
-          </thead>
-          <tbody>
-            {servers.map(({ Name, State, Since: since, Address, Page }) => {
-              const server = details.get(Name);
-              return (
-                <tr key={Name}>
-                  <td>
-                    <Status status={State} /> {State !== 'alive' && <Since ms={Date.parse(since)} />}
-                  </td>
-                  <td>
-                    <a href={nodeHref(Name)}>{Name}</a>
-                  </td>
-                  <td>{server?.Status ?? ''}</td>
-                  <td>{server?.LastIndex.toLocaleString() ?? ''}</td>
-                  <td>
-                    {server === undefined
-                      ? ''
-                      : `${(newestIndex - server.LastIndex).toLocaleString()} entries`}
-                  </td>
-                  <td>{server?.LastContact ?? ''}</td>
-                  <td>{Page === '' ? Address : <a href={Page}>{Address}</a>}</td>
-                </tr>
-              );
-            })}
-          </tbody>
-        </table>
-      </div>
+      <Table
+        rows={servers
+          .map((server) => ({ ...server, raft: details.get(server.Name) }))
+          .sort((a, b) => a.Name.localeCompare(b.Name))}
+        keyOf={({ Name }) => Name}
+        columns={{
+          ...memberColumns,
+          Role: ({ raft }) => raft?.Status,
+          'Log position': ({ raft }) => raft?.LastIndex.toLocaleString(),
+          'Behind by': ({ raft }) => raft && `${(newestIndex - raft.LastIndex).toLocaleString()} entries`,
+          'Last contact': ({ raft }) => raft?.LastContact,
+          Address: ({ Page, Address }) => (Page === '' ? Address : <a href={Page}>{Address}</a>),
+        }}
+      />
       <Gossip />
     </>
   );

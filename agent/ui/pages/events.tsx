@@ -1,10 +1,12 @@
-import { EventList } from '../parts/event-list.tsx';
-import { useEvents } from '../parts/recorded-events.tsx';
+import { useCatalog } from '../data/live.ts';
+import { EventList } from '../history/event-list.tsx';
+import { useEvents } from '../history/recorded-events.tsx';
 import { matchesSearch, SearchBar } from '../parts/search.tsx';
 
 const statuses = ['failed', 'critical', 'stale', 'warning', 'passing', 'alive', 'left', 'maintenance'];
 
 export function Events() {
+  const nodes = useCatalog()?.nodes;
   const events = useEvents({ query: { last: '1000' }, matches: () => true });
   return (
     <>
@@ -15,7 +17,10 @@ export function Events() {
       ) : (
         <EventList
           events={events.filter(({ Node, Service, Check, Output, Kind, To }) =>
-            matchesSearch([Node, Service, Check, Output, Kind], To),
+            matchesSearch(
+              [Node, Service, Check, nodes?.get(Node)?.checks.get(Check)?.name ?? '', Output, Kind],
+              To,
+            ),
           )}
         />
       )}

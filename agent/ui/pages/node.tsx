@@ -1,12 +1,13 @@
-import { type Check, isMaintenance, maintenanceReason } from '../data/catalog.ts';
+import { checksOf, maintenanceReason } from '../data/catalog.ts';
 import { useCatalog } from '../data/live.ts';
 import { nodeStatus } from '../data/problems.ts';
+import { pairs } from '../data/rows.ts';
+import { FailureStorySection } from '../history/failure.tsx';
+import { NodeHistory } from '../history/history.tsx';
+import { RecordedEvents } from '../history/recorded-events.tsx';
+import { Values } from '../history/values.tsx';
 import { Actions } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
-import { FailureStorySection } from '../parts/failure.tsx';
-import { History } from '../parts/history.tsx';
-import { RecordedEvents } from '../parts/recorded-events.tsx';
-import { pairs } from '../parts/search.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
@@ -15,7 +16,7 @@ import { serviceHref } from '../route.ts';
 export function NodePage({ name }: { name: string }) {
   const node = useCatalog()?.nodes.get(name);
   const reason = node && maintenanceReason(node, '');
-  const checks = [...(node?.checks.values() ?? [])].filter((check: Check) => !isMaintenance(check));
+  const checks = node === undefined ? [] : checksOf(node);
   return (
     <>
       <h1 tabIndex={-1}>{name}</h1>
@@ -46,13 +47,14 @@ export function NodePage({ name }: { name: string }) {
           ))}
         </p>
       )}
-      {checks.length > 0 && (
+      {node !== undefined && checks.length > 0 && (
         <section>
-          <h2>{node?.state === 'failed' ? 'Checks, as they were before' : 'Checks'}</h2>
-          <CheckList checks={checks} />
+          <h2>Checks</h2>
+          <CheckList node={node} checks={checks} />
         </section>
       )}
-      <History node={name} check="" version={`${node?.state} ${node?.sinceMs}`} />
+      {node?.state === 'alive' && <Values checks={checks} />}
+      <NodeHistory node={name} version={`${node?.state} ${node?.sinceMs}`} />
       <RecordedEvents query={{ node: name }} matches={({ Node }) => Node === name} />
     </>
   );

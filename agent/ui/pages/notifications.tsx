@@ -1,9 +1,10 @@
-/** Who is told about problems, what was sent and what failed, and the silences. */
-import { isReadOnly, request } from '../data/api.ts';
+/** The receivers, what was sent and what failed, and the silences. */
+import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import type { Silence } from '../data/silence-match.ts';
 import { silences } from '../data/silences.ts';
-import { endSilence } from '../parts/silence-note.tsx';
+import { ChangeButton } from '../parts/actions.tsx';
+import { EndSilence } from '../parts/silence-note.tsx';
 import { At } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href } from '../route.ts';
@@ -46,7 +47,7 @@ export function Notifications() {
   );
 }
 
-/** On the overview: a problem of which nobody is told. */
+/** On the overview: receivers that cannot be reached. */
 export function BrokenReceivers() {
   const [status] = usePolled<NotifyStatus>('/v1/notify/status', overviewEveryMs);
   if (typeof status !== 'object') return null;
@@ -65,12 +66,12 @@ function Sent({ status, reload }: { status: NotifyStatus; reload: () => void }) 
   if (!Configured) {
     return (
       <p>
-        Nobody is notified of problems: the configuration of the servers has no <code>notify</code>.
+        No notifications are sent: the configuration of the servers has no <code>notify</code>.
       </p>
     );
   }
   const failed = Receivers.reduce((sum, { Failed }) => sum + Failed, 0);
-  const retry = () => request('/v1/notify/retry', { method: 'PUT' }).then(reload, reload);
+  const retry = () => request('/v1/notify/retry', { method: 'PUT' }).then(reload);
   return (
     <>
       <ul class="checks">
@@ -87,13 +88,7 @@ function Sent({ status, reload }: { status: NotifyStatus; reload: () => void }) 
           </li>
         ))}
       </ul>
-      {failed > 0 && !isReadOnly.value && (
-        <p>
-          <button type="button" onClick={retry}>
-            Send the failed ones again
-          </button>
-        </p>
-      )}
+      {failed > 0 && <ChangeButton change={retry}>Send the failed ones again</ChangeButton>}
       <section>
         <h2>Latest notifications</h2>
         {Recent.length === 0 && <p class="quiet">Nothing was sent yet.</p>}
@@ -142,11 +137,9 @@ function Silences() {
               <span class="quiet">
                 by {silence.By}: {silence.Reason}
               </span>{' '}
-              {!isReadOnly.value && (
-                <button type="button" onClick={() => endSilence(silence.ID)}>
-                  End<span class="hidden-text"> the silence of {describe(silence)}</span>
-                </button>
-              )}
+              <EndSilence id={silence.ID}>
+                End<span class="hidden-text"> the silence of {describe(silence)}</span>
+              </EndSilence>
             </span>
           </li>
         ))}

@@ -1,10 +1,9 @@
 /** What is wrong now, the worst first; then the services and the newest events. */
-import { isMaintenance } from '../data/catalog.ts';
-import { problems, recentEvents, services, useCatalog } from '../data/live.ts';
-import { groupProblems, type ProblemGroup } from '../data/problem-groups.ts';
+import { checksOf } from '../data/catalog.ts';
+import { isStale, problems, recentEvents, services, useCatalog } from '../data/live.ts';
+import { describeNodes, groupProblems, type ProblemGroup } from '../data/problem-groups.ts';
 import type { Problem } from '../data/problems.ts';
-import { trouble } from '../data/status.ts';
-import { EventList } from '../parts/event-list.tsx';
+import { EventList } from '../history/event-list.tsx';
 import { useMore } from '../parts/more.tsx';
 import { Output } from '../parts/output.tsx';
 import { ServiceCards } from '../parts/service-cards.tsx';
@@ -14,17 +13,14 @@ import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
 import { BrokenReceivers } from './notifications.tsx';
 
 /** Of no interest during an outage. */
-const registrations = /^(check\.(added|removed)|service\.)/;
+const registrations = /^(check\.(added|removed)|service\.|node\.evidence)/;
 
 export function Overview() {
-  const catalog = useCatalog();
-  if (catalog === null) return <h1 tabIndex={-1}>Loading …</h1>;
+  const catalog = useCatalog()!;
   const open = problems.value.filter(({ expected }) => expected === undefined);
   const expected = problems.value.filter(({ expected: reason }) => reason !== undefined);
   const nodes = [...catalog.nodes.values()].filter(({ state }) => state !== 'left');
-  const checks = nodes
-    .flatMap((node) => [...node.checks.values()])
-    .filter((check) => !isMaintenance(check)).length;
+  const checks = nodes.flatMap(checksOf).length;
   return (
     <>
       <h1 tabIndex={-1} class={open.length === 0 ? 'good' : toneOf(open[0]!.status)}>
@@ -61,7 +57,8 @@ export function Overview() {
 
 function headline(open: readonly Problem[]): string {
   if (open.length > 0) return `${open.length} ${open.length === 1 ? 'problem' : 'problems'}`;
-  return trouble.value === null ? 'Everything is passing' : 'No problem was known';
+  if (isStale.value) return 'The current state is unknown';
+  return problems.value.length === 0 ? 'Everything is passing' : 'No open problems';
 }
 
 function Problems({ problems }: { problems: readonly Problem[] }) {
@@ -111,7 +108,7 @@ function ProblemItem({ problem: { node, check, status, sinceMs, output, expected
 /** The same failure on many nodes. */
 function GroupItem({ group: { title, problems } }: { group: ProblemGroup }) {
   const newest = problems[0]!;
-  const { shown, more } = useMore(problems);
+  const { shown, more } = useMore(problems.toSorted((a, b) => a.node.name.localeCompare(b.node.name)));
   return (
     <li class={toneOf(newest.status)}>
       <div class="what">
@@ -121,7 +118,12 @@ function GroupItem({ group: { title, problems } }: { group: ProblemGroup }) {
         </span>
         <Since ms={Math.min(...problems.map(({ sinceMs }) => sinceMs))} />
       </div>
-      <Output text={newest.output} lines={3} />
+      {describeNodes(problems).map((line) => (
+        <div key={line} class="where">
+          {line}
+        </div>
+      ))}
+      {newest.check !== undefined && <Output text={newest.output} lines={3} />}
       <details>
         <summary>Show the nodes</summary>
         <ul class="names">

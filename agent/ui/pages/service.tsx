@@ -1,13 +1,21 @@
+import { serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
+import { checksOf, maintenanceReason } from '../data/catalog.ts';
 import { services, useCatalog } from '../data/live.ts';
 import { worstFirst } from '../data/problems.ts';
+import { pairs } from '../data/rows.ts';
 import type { Instance } from '../data/services.ts';
+import { ServiceHistory } from '../history/history.tsx';
+import { RecordedEvents } from '../history/recorded-events.tsx';
+import { Values } from '../history/values.tsx';
 import { Actions } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { useMore } from '../parts/more.tsx';
-import { RecordedEvents } from '../parts/recorded-events.tsx';
-import { matchesSearch, pairs, SearchBar } from '../parts/search.tsx';
+import { matchesSearch, SearchBar } from '../parts/search.tsx';
 import { Status } from '../parts/status.tsx';
 import { nodeHref } from '../route.ts';
+
+/** Each instance requests the history of its checks. */
+const instancesPerPage = 10;
 
 export function ServicePage({ name }: { name: string }) {
   useCatalog();
@@ -16,7 +24,10 @@ export function ServicePage({ name }: { name: string }) {
   const found = (service?.instances ?? []).filter(({ host, id, tags, address, status }) =>
     matchesSearch([host.name, id, address, ...tags, ...pairs(host.meta)], status),
   );
-  const { shown, more } = useMore(worstFirst(found));
+  const { shown, more } = useMore(worstFirst(found), instancesPerPage);
+  const checks = found
+    .filter(({ host }) => host.state === 'alive')
+    .flatMap(({ host, id }) => checksOf(host).filter(({ serviceId }) => serviceId === id));
   return (
     <>
       <h1 tabIndex={-1}>{name}</h1>
@@ -26,10 +37,11 @@ export function ServicePage({ name }: { name: string }) {
         <p class="lead">
           <Status status={service.status} /> {service.good} of {service.instances.length} instances are
           healthy
-          {service.tags.length > 0 && <span class="quiet"> · {service.tags.join(', ')}</span>}
+          {service.tags.length > 0 && <span class="quiet">Tags: {service.tags.join(', ')}</span>}
         </p>
       )}
       {service !== undefined && <Actions service={name} />}
+      {service !== undefined && <ServiceHistory name={name} version={service.status} />}
       {(service?.instances.length ?? 0) > 5 && (
         <SearchBar
           what="instances"
@@ -40,6 +52,7 @@ export function ServicePage({ name }: { name: string }) {
         <InstanceSection key={`${instance.node} ${instance.id}`} instance={instance} />
       ))}
       {more}
+      <Values checks={checks} />
       <RecordedEvents
         query={{ service: name }}
         matches={({ Service }) => Service === name || ids.has(Service)}
@@ -49,7 +62,8 @@ export function ServicePage({ name }: { name: string }) {
 }
 
 function InstanceSection({ instance: { host, id, name, address, status } }: { instance: Instance }) {
-  const checks = [...host.checks.values()].filter(({ serviceId }) => serviceId === '' || serviceId === id);
+  const reason = maintenanceReason(host, id);
+  const checks = checksOf(host).filter(({ serviceId }) => serviceId === '' || serviceId === id);
   return (
     <section>
       <div class="title">
@@ -62,7 +76,20 @@ function InstanceSection({ instance: { host, id, name, address, status } }: { in
         </span>
         <Status status={status} />
       </div>
-      {host.state === 'failed' ? <p>The node does not respond.</p> : <CheckList checks={checks} />}
+      {reason !== undefined && <p class="banner">In maintenance: {reason}</p>}
+      {host.state === 'failed' ? (
+        <p>The node does not respond.</p>
+      ) : (
+        <>
+          <CheckList node={host} checks={checks} />
+          <Actions
+            node={host.name}
+            service={id}
+            serviceId={id}
+            isMaintained={host.checks.has(serviceMaintenancePrefix + id)}
+          />
+        </>
+      )}
     </section>
   );
 }

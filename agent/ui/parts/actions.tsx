@@ -1,4 +1,6 @@
 /** What an operator can do from the page: run a check, silence it, and start or end maintenance. */
+
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { isReadOnly, request } from '../data/api.ts';
 import { loadSilences } from '../data/silences.ts';
@@ -49,7 +51,7 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
       const body = { ...match, For: fields.length, Reason: fields.reason, By: fields.by };
       const stored = await request<{ ActiveUntil: string }>('/v1/silences', { method: 'PUT', body });
       await loadSilences();
-      return `Nobody is notified until ${formatTime(Date.parse(stored.ActiveUntil), Date.now())}.`;
+      return `Silenced until ${formatTime(Date.parse(stored.ActiveUntil), Date.now())}.`;
     });
   const toggle = (name: 'silence' | 'maintenance') => setForm(form === name ? null : name);
   return (
@@ -89,6 +91,30 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
   );
 }
 
+/** A button that shows why its change was refused. */
+export function ChangeButton({
+  change,
+  children,
+}: {
+  change: () => Promise<void>;
+  children: ComponentChildren;
+}) {
+  const [error, setError] = useState('');
+  if (isReadOnly.value) return null;
+  const click = () => {
+    setError('');
+    change().catch(({ message }: Error) => setError(`That failed: ${message}`));
+  };
+  return (
+    <>
+      <button type="button" onClick={click}>
+        {children}
+      </button>{' '}
+      <output class="outcome">{error}</output>
+    </>
+  );
+}
+
 interface RunAnswer {
   readonly RollcallStatus: string;
   readonly Output: string;
@@ -108,21 +134,22 @@ function ReasonForm({
   kind: 'silence' | 'maintenance';
   onSubmit: (fields: Fields) => void;
 }) {
+  const [length, setLength] = useState('2h');
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const data = new FormData(event.currentTarget as HTMLFormElement);
     const text = (name: string) => String(data.get(name) ?? '').trim();
     localStorage.setItem(userKey, text('by'));
-    onSubmit({ reason: text('reason'), by: text('by'), length: text('length') });
+    onSubmit({ reason: text('reason'), by: text('by'), length });
   };
   return (
     <form onSubmit={submit}>
       {kind === 'silence' && (
         <label>
           For{' '}
-          <select name="length">
+          <select name="length" value={length} onChange={(event) => setLength(event.currentTarget.value)}>
             {Object.entries(lengths).map(([value, name]) => (
-              <option key={value} value={value} selected={value === '2h'}>
+              <option key={value} value={value}>
                 {name}
               </option>
             ))}
@@ -133,7 +160,8 @@ function ReasonForm({
         Reason <input name="reason" required maxLength={500} />
       </label>
       <label>
-        Your name <input name="by" required maxLength={100} value={localStorage.getItem(userKey) ?? ''} />
+        Your name{' '}
+        <input name="by" required maxLength={100} defaultValue={localStorage.getItem(userKey) ?? ''} />
       </label>
       <button type="submit">{kind === 'silence' ? 'Silence' : 'Start maintenance'}</button>
     </form>

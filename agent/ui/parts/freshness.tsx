@@ -1,41 +1,46 @@
 /** How old the data is, and what is wrong with the agent or the servers. */
-import { loadError } from '../data/live.ts';
+import { isStale, loadError, recentEvents } from '../data/live.ts';
 import { heardMs, isLost, nowMs, otherPages, recordedMs, status, trouble } from '../data/status.ts';
-import { formatAge, formatClock } from '../text/time.ts';
+import { formatAge, formatClock, formatTime } from '../text/time.ts';
 
 export function TroubleBanner() {
   const found = trouble.value;
   if (found === null) {
     return loadError.value === '' ? null : (
       <div class="banner warn" role="alert">
-        <strong>The servers do not answer</strong> <span>{loadError}</span>
+        <strong>The current state cannot be loaded:</strong> <span>{loadError}</span>
       </div>
     );
   }
   const pages = otherPages.value.filter(({ url }) => !url.startsWith(location.origin));
   return (
-    <div class={`banner ${found.kind === 'no leader' ? 'warn' : 'bad'}`} role="alert">
-      <strong>{found.title}.</strong> <span>{found.text}</span>
-      <DataAge ms={found.kind === 'agent gone' ? heardMs.value : recordedMs.value} />
-      {found.kind === 'agent gone' && pages.length > 0 && (
+    <aside aria-label="Connection" class={`banner ${found.kind === 'no leader' ? 'warn' : 'bad'}`}>
+      {/* The age is outside of the alert, or screen readers would repeat it every second. */}
+      <div role="alert">
+        <strong>{found.title}.</strong> <span>{found.text}</span>
+      </div>
+      <DataAge />
+      {(found.kind === 'agent gone' || status.value?.Error !== '') && pages.length > 0 && (
         <p>
           Pages of other agents:{' '}
           {pages.map(({ name, url }) => (
-            <a key={name} href={url + location.pathname.slice('/ui'.length)}>
+            <a key={name} href={url + location.pathname.slice('/ui'.length) + location.search}>
               {name}
             </a>
           ))}
         </p>
       )}
-    </div>
+    </aside>
   );
 }
 
-function DataAge({ ms }: { ms: number }) {
-  if (ms === 0) return null;
+function DataAge() {
+  // A page that was opened without a leader knows only the time of the last event.
+  const ms = recordedMs.value || Date.parse(recentEvents.value[0]?.Time ?? '');
+  if (Number.isNaN(ms)) return null;
   return (
     <p>
-      Data of {formatClock(ms)}, {formatAge(nowMs.value - ms)} ago.
+      Data of {formatTime(ms, nowMs.value)}, {formatAge(nowMs.value - ms)} ago.
     </p>
   );
 }
@@ -43,7 +48,8 @@ function DataAge({ ms }: { ms: number }) {
 /** At the end of each page. */
 export function Freshness() {
   const { Agent = '', ConnectedTo = '', Leader = '' } = status.value ?? {};
-  if (status.value === null) return null;
+  // The banner has the age of stale data.
+  if (status.value === null || isStale.value) return null;
   return (
     <p class={isLost.value ? 'freshness bad' : 'freshness'}>
       Data of {formatClock(heardMs.value)}, {formatAge(nowMs.value - heardMs.value)} ago, from {Agent}

@@ -1,9 +1,9 @@
 /** The members as the agent of this page sees them by gossip, also while the servers are gone. */
 import { usePolled } from '../data/polled.ts';
 import { nodeHref } from '../route.ts';
-import { useMore } from './more.tsx';
 import { Since } from './since.tsx';
 import { Status } from './status.tsx';
+import { type Columns, Table } from './table.tsx';
 
 /** `/v1/status/gossip` */
 interface GossipStatus {
@@ -20,10 +20,18 @@ interface GossipStatus {
 
 const everyMs = 5_000;
 
+export const memberColumns: Columns<Readonly<Record<'Name' | 'State' | 'Since', string>>> = {
+  State: ({ State, Since: since }) => (
+    <>
+      <Status status={State} /> {State !== 'alive' && <Since ms={Date.parse(since)} />}
+    </>
+  ),
+  Node: ({ Name }) => <a href={nodeHref(Name)}>{Name}</a>,
+};
+
 export function Gossip() {
   const [found] = usePolled<GossipStatus>('/v1/status/gossip', everyMs);
   const gossip = typeof found === 'object' ? found : undefined;
-  const { shown, more } = useMore(gossip?.Members ?? []);
   if (gossip === undefined) return null;
   const counts = Object.entries(gossip.Counts).map(([state, count]) => `${count} ${state}`);
   const slowest = Math.max(1, ...gossip.Members.map(({ RttMs }) => RttMs ?? 0));
@@ -39,37 +47,20 @@ export function Gossip() {
           </strong>
         )}
       </p>
-      <div class="scroll">
-        <table>
-          <thead>
-            <tr>
-              <th>State</th>
-              <th>Node</th>
-              <th>Round trip</th>
-            </tr>
-          </thead>
-          <tbody>
-            {shown.map(({ Name, State, Since: since, RttMs }) => (
-              <tr key={Name}>
-                <td>
-                  <Status status={State} /> {State !== 'alive' && <Since ms={Date.parse(since)} />}
-                </td>
-                <td>
-                  <a href={nodeHref(Name)}>{Name}</a>
-                </td>
-                <td>
-                  {RttMs !== null && (
-                    <>
-                      <meter min={0} max={slowest} value={RttMs} aria-hidden="true" /> {RttMs.toFixed(1)} ms
-                    </>
-                  )}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
-      {more}
+      <Table
+        rows={gossip.Members}
+        keyOf={({ Name }) => Name}
+        columns={{
+          ...memberColumns,
+          'Round trip': ({ State, RttMs }) =>
+            State === 'alive' &&
+            RttMs !== null && (
+              <>
+                <meter min={0} max={slowest} value={RttMs} aria-hidden="true" /> {RttMs.toFixed(1)} ms
+              </>
+            ),
+        }}
+      />
     </section>
   );
 }

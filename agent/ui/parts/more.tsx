@@ -2,9 +2,10 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 
-const pageRows = 100;
-
-export function useMore<Item>(items: readonly Item[]): { shown: readonly Item[]; more: ComponentChildren } {
+export function useMore<Item>(
+  items: readonly Item[],
+  pageRows = 100,
+): { shown: readonly Item[]; more: ComponentChildren } {
   const [count, setCount] = useState(pageRows);
   const left = items.length - count;
   const more =

@@ -1,13 +1,20 @@
 /** Says who has silenced something until when, with a button that ends the silence. */
-import { isReadOnly, request } from '../data/api.ts';
+
+import type { ComponentChildren } from 'preact';
+import { request } from '../data/api.ts';
 import type { Check, Node } from '../data/catalog.ts';
 import { findSilence } from '../data/silence-match.ts';
 import { loadSilences, silences } from '../data/silences.ts';
+import { ChangeButton } from './actions.tsx';
 import { At } from './since.tsx';
 
-export async function endSilence(id: string): Promise<void> {
-  await request(`/v1/silences/${encodeURIComponent(id)}`, { method: 'DELETE' }).catch(() => {});
-  await loadSilences();
+export function EndSilence({ id, children }: { id: string; children: ComponentChildren }) {
+  const path = `/v1/silences/${encodeURIComponent(id)}`;
+  return (
+    <ChangeButton change={() => request(path, { method: 'DELETE' }).then(loadSilences)}>
+      {children}
+    </ChangeButton>
+  );
 }
 
 export function SilenceNote({ node, check }: { node: Node; check: Check | undefined }) {
@@ -16,11 +23,7 @@ export function SilenceNote({ node, check }: { node: Node; check: Check | undefi
   return (
     <p class="banner">
       Silenced until <At ms={Date.parse(silence.ActiveUntil)} /> by {silence.By}: {silence.Reason}{' '}
-      {!isReadOnly.value && (
-        <button type="button" onClick={() => endSilence(silence.ID)}>
-          End the silence
-        </button>
-      )}
+      <EndSilence id={silence.ID}>End the silence</EndSilence>
     </p>
   );
 }

@@ -5,6 +5,7 @@ const symbols: Readonly<Record<string, string>> = {
   stale: '?',
   warning: '!',
   suspect: '!',
+  degraded: '!',
   maintenance: '–',
   pending: '…',
   passing: '✓',
@@ -18,6 +19,7 @@ const tones: Readonly<Record<string, string>> = {
   stale: 'bad',
   warning: 'warn',
   suspect: 'warn',
+  degraded: 'warn',
   passing: 'good',
   alive: 'good',
 };
@@ -27,13 +29,21 @@ export function toneOf(status: string): string {
   return tones[status] ?? 'quiet';
 }
 
-export function Status({ status, short = false }: { status: string; short?: boolean }) {
+export function Status({
+  status,
+  label = status,
+  short = false,
+}: {
+  status: string;
+  label?: string;
+  short?: boolean;
+}) {
   return (
     <span class={`status ${toneOf(status)}`}>
       <span class="symbol" aria-hidden="true">
         {symbols[status] ?? '·'}
       </span>
-      <span class={short ? 'hidden-text' : ''}>{status || 'unknown'}</span>
+      <span class={short ? 'hidden-text' : ''}>{label || 'unknown'}</span>
     </span>
   );
 }

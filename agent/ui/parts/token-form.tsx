@@ -1,5 +1,6 @@
 /** The token of the access rules (`acl:`), which all requests of this tab have. */
 import { needsToken, setToken, token } from '../data/api.ts';
+import { isUnreadable } from '../data/live.ts';
 
 export function TokenForm() {
   const submit = (event: SubmitEvent) => {
@@ -9,11 +10,12 @@ export function TokenForm() {
     location.reload();
   };
   return (
-    <details class="token" open={needsToken.value}>
+    <details class="token" open={needsToken.value || isUnreadable.value}>
       <summary>{token.value === '' ? 'Access token' : 'This tab has an access token'}</summary>
       <form onSubmit={submit}>
         <label>
-          Token <input name="token" type="password" autocomplete="current-password" value={token.value} />
+          Token{' '}
+          <input name="token" type="password" autocomplete="current-password" defaultValue={token.value} />
         </label>
         <button type="submit">Use</button>
       </form>

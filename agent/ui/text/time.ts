@@ -24,6 +24,7 @@ const clock = new Intl.DateTimeFormat(undefined, {
   hourCycle: 'h23',
 });
 const day = new Intl.DateTimeFormat(undefined, { weekday: 'short', day: 'numeric', month: 'short' });
+const dateTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
 const full = new Intl.DateTimeFormat(undefined, { dateStyle: 'full', timeStyle: 'long' });
 
 /** `20:41:07`, or with the day if that is not today. */
@@ -40,6 +41,10 @@ export function formatClock(timeMs: number): string {
 
 export function formatDay(timeMs: number): string {
   return day.format(timeMs);
+}
+
+export function formatDateTime(timeMs: number): string {
+  return dateTime.format(timeMs);
 }
 
 export function formatFull(timeMs: number): string {

@@ -61,6 +61,7 @@ export const rpcRules: Rules = {
   'cursor.remove': cursor,
   'events.history': 'anyone',
   'events.read': 'anyone',
+  'events.serviceHistory': 'anyone',
   'gossip.evidence': ownNode,
   'gossip.outages': ownNode,
   'journal.compare': ownRows,

@@ -38,6 +38,7 @@ const readParams = z.object({
   confirms: z.boolean().optional(),
 });
 
+const serviceHistoryParams = z.object({ name: z.string().min(1), sinceMs: z.number().nonnegative() });
 const historyParams = z.object({
   node: z.string().min(1),
   check: z.string(),
@@ -83,6 +84,14 @@ export async function history(
   raw: RpcCalls['events.history']['params'],
 ): Promise<RpcCalls['events.history']['answer']> {
   return consensusOf(context).history.read(validateParams(historyParams, raw));
+}
+
+export async function serviceHistory(
+  context: MethodContext,
+  raw: RpcCalls['events.serviceHistory']['params'],
+): Promise<RpcCalls['events.serviceHistory']['answer']> {
+  const { name, sinceMs } = validateParams(serviceHistoryParams, raw);
+  return consensusOf(context).history.readService(name, sinceMs);
 }
 
 type ReadParams = Read['params'];

@@ -41,6 +41,7 @@ export function makeHandlers(context: MethodContext): RpcHandlers {
       'node.claim': (params) => claim(context, params),
       'snapshot.restore': snapshots.restore(context),
       'events.history': (params) => events.history(context, params),
+      'events.serviceHistory': (params) => events.serviceHistory(context, params),
     },
     notifications: {
       'raft.messages': (params, peer) => notifications.receiveMessages(context, params, peer),

@@ -49,6 +49,7 @@ ports: {http: 1}
     'ports.read_only',
     'ports.serf_lan',
     'ports.server',
+    'ports.status_page',
   ]);
 });
 

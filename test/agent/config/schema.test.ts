@@ -3,7 +3,15 @@ import { fileKeys, keysAt } from '../../../agent/config/schema.ts';
 
 test('keysAt returns the valid keys of each block', () => {
   expect(keysAt([])).toContain('node_name');
-  expect(keysAt(['ports'])).toEqual(['http', 'https', 'read_only', 'serf_lan', 'server', 'dns']);
+  expect(keysAt(['ports'])).toEqual([
+    'http',
+    'https',
+    'read_only',
+    'status_page',
+    'serf_lan',
+    'server',
+    'dns',
+  ]);
   expect(keysAt(['node_meta'])).toBeUndefined();
   expect(keysAt(['retry_join', 0])).toBeUndefined();
 });

@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { startApi } from './harness.ts';
 
@@ -17,11 +18,14 @@ test('every address below /ui is the web page, which may load only files of its 
   );
   expect(page.text).not.toMatch(/<script>|<style|style=| on[a-z]+=|https?:/);
   const files = [...page.text.matchAll(/"(\/ui\/assets\/[^"]+)"/g)].map((match) => match[1]!);
-  expect(files.map((file) => file.replace(/.*\./, '')).sort()).toEqual(['css', 'js']);
+  expect(new Set(files.map((file) => file.replace(/.*\./, '')))).toEqual(new Set(['css', 'js']));
+  let compressedBytes = 0;
   for (const file of files) {
-    const { status, header } = await api.request(file);
+    const { status, header, text } = await api.request(file);
+    compressedBytes += gzipSync(text).length;
     expect([status, header('cache-control')]).toEqual([200, 'public, max-age=31536000, immutable']);
   }
+  expect(compressedBytes).toBeLessThan(200_000);
 });
 
 test.each(['missing.js', '../index.html', '..%2F..%2Fagent.js', 'index.html', ''])(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ApiHistory } from '../../../agent/ui/data/api-types.ts';
-import { uptimeByDay, uptimeOf } from '../../../agent/ui/text/history.ts';
+import { uptimeByDay, uptimeOf, withoutNodeFailures } from '../../../agent/ui/text/history.ts';
 import { formatAge, formatShare } from '../../../agent/ui/text/time.ts';
 
 const hourMs = 3_600_000;
@@ -43,4 +43,11 @@ test.each([
   [100 * hourMs, '4 days'],
 ])('%i ms are %s', (ms, text) => {
   expect(formatAge(ms)).toBe(text);
+});
+
+test('a check does not count as passing while its node is failed', () => {
+  const Until = new Date(40).toISOString();
+  const node = { Until, Spans: [span('alive', 0, 20), span('failed', 20, 30), span('alive', 30, null)] };
+  const { Spans } = withoutNodeFailures({ Until, Spans: [span('passing', 10, null)] }, node);
+  expect([span('passing', 10, 20), span('', 20, 30), span('passing', 30, null)]).toMatchObject(Spans);
 });

@@ -9,7 +9,7 @@ function status(leader: string, ...states: string[]): ClusterStatus {
 }
 
 function titleOf(found: ClusterStatus | null, silentMs = 0): string | undefined {
-  return describeTrouble({ status: found, isLost: silentMs > 0, silentMs })?.title;
+  return describeTrouble({ status: found, isLost: silentMs > 0, silentMs, leaderlessMs: 0 })?.title;
 }
 
 test('the page says why nothing is recorded', () => {
@@ -27,4 +27,15 @@ test('the page says that its agent is gone, but not after a single lost request'
   expect(titleOf(healthy, 2_000)).toBeUndefined();
   expect(titleOf(healthy, 20_000)).toBe('The agent web-1 does not respond');
   expect(titleOf(null, 1)).toBe('This agent does not respond');
+});
+
+test('a long time without a leader and an agent without a connection are not shown as an election', () => {
+  const leaderless = status('', 'alive', 'alive', 'alive');
+  expect(
+    describeTrouble({ status: leaderless, isLost: false, silentMs: 0, leaderlessMs: 60_000 }),
+  ).toMatchObject({
+    kind: 'no quorum',
+    title: 'The servers have no leader: nothing is recorded',
+  });
+  expect(titleOf({ ...leaderless, Error: 'connection refused' })).toBe('The agent web-1 reaches no server');
 });

@@ -10,6 +10,7 @@ const config = `
 acl: {enabled: true, default_policy: allow, tokens: {initial_management: ${token}}}
 encrypt: pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=
 node_meta: {env: test}
+status_page: {groups: [{name: Web, services: [{service: web}]}]}
 service: {name: web, port: 80, tags: [a], meta: {x: y}, tagged_addresses: {lan: {address: 10.0.0.1, port: 80}}, check: {ttl: 1h}}
 check: {id: port, name: port, tcp: '127.0.0.1:1', interval: 1s}
 `;

@@ -1,10 +1,11 @@
 /** Events as sentences, newest first. */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { useCatalog } from '../data/live.ts';
+import { useMore } from '../parts/more.tsx';
+import { Output } from '../parts/output.tsx';
+import { At } from '../parts/since.tsx';
+import { Status, toneOf } from '../parts/status.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
-import { useMore } from './more.tsx';
-import { Output } from './output.tsx';
-import { At } from './since.tsx';
-import { Status, toneOf } from './status.tsx';
 
 export function EventList({ events }: { events: readonly HealthEvent[] }) {
   const { shown, more } = useMore(events);
@@ -32,8 +33,11 @@ export function EventList({ events }: { events: readonly HealthEvent[] }) {
 function Sentence({ event }: { event: HealthEvent }) {
   const { Kind, Node, Service, Check, To, From, Output: output } = event;
   const node = <a href={nodeHref(Node)}>{Node}</a>;
-  const check = <a href={checkHref(Node, Check)}>{Check}</a>;
-  const service = <a href={serviceHref(Service)}>{Service}</a>;
+  // Events have ids; the names are in the catalog.
+  const host = useCatalog()?.nodes.get(Node);
+  const check = <a href={checkHref(Node, Check)}>{host?.checks.get(Check)?.name ?? Check}</a>;
+  const serviceName = host?.services.find(({ id }) => id === Service)?.name;
+  const service = serviceName === undefined ? Service : <a href={serviceHref(serviceName)}>{serviceName}</a>;
   switch (Kind) {
     case 'check.changed':
       return (

@@ -1,36 +1,50 @@
 /** Charts of what a check has measured: the time of its runs, and the values in its output. */
-import { useEffect, useState } from 'preact/hooks';
-import { request } from '../data/api.ts';
+
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
 import type { ApiValue } from '../data/api-types.ts';
+import { type Check, hasRuns } from '../data/catalog.ts';
+import { usePolled } from '../data/polled.ts';
 import { drawChart, formatValue, height, width } from '../text/chart.ts';
 import { formatTime } from '../text/time.ts';
 
 const everyMs = 30_000;
+const choicesMax = 100;
 
-export function Values({ node, check }: { node: string; check: string }) {
-  const [values, setValues] = useState<readonly ApiValue[]>([]);
+/** Shows the values of one check at a time: each check is a request to its agent. */
+export function Values({ checks }: { checks: readonly Check[] }) {
+  const [chosen, setChosen] = useState('');
+  const measuring = checks.filter(hasRuns).slice(0, choicesMax);
+  const keyOf = ({ node, id }: Check) => `${node} ${id}`;
+  const check = measuring.find((one) => keyOf(one) === chosen) ?? measuring[0] ?? checks[0];
+  if (check === undefined) return null;
+  const choice = measuring.length > 0 && checks.length > 1 && (
+    <select
+      aria-label="Check"
+      value={keyOf(check)}
+      onChange={(event) => setChosen(event.currentTarget.value)}
+    >
+      {measuring.map((one) => (
+        <option key={keyOf(one)} value={keyOf(one)}>
+          {one.name} on {one.node}
+        </option>
+      ))}
+    </select>
+  );
+  return <Charts check={check} choice={choice} />;
+}
+
+function Charts({ check: { node, id }, choice }: { check: Check; choice: ComponentChildren }) {
   const [isLong, setLong] = useState(false);
-  useEffect(() => {
-    let isCurrent = true;
-    const path = `/v1/health/values/${encodeURIComponent(node)}?${new URLSearchParams({ check })}`;
-    const read = () =>
-      request<{ Values: readonly ApiValue[] }>(path).then(
-        ({ Values: found }) => isCurrent && setValues(found),
-        // The agent of the check may be gone. The last values stay.
-        () => {},
-      );
-    void read();
-    const timer = setInterval(() => document.hidden || void read(), everyMs);
-    return () => {
-      isCurrent = false;
-      clearInterval(timer);
-    };
-  }, [node, check]);
-  if (values.length === 0) return null;
+  const path = `/v1/health/values/${encodeURIComponent(node)}?${new URLSearchParams({ check: id })}`;
+  const [found] = usePolled<{ Values: readonly ApiValue[] }>(path, everyMs);
+  const values = typeof found === 'object' ? found.Values : [];
+  if (values.length === 0 && !choice) return null;
   return (
     <section>
       <div class="title">
         <h2>Measured values</h2>
+        {choice}
         <fieldset class="choice">
           <legend class="hidden-text">Period of the values</legend>
           <button type="button" aria-pressed={!isLong} onClick={() => setLong(false)}>
@@ -41,6 +55,7 @@ export function Values({ node, check }: { node: string; check: string }) {
           </button>
         </fieldset>
       </div>
+      {typeof found === 'string' && <p class="quiet">The values cannot be loaded: {found}</p>}
       <div class="charts">
         {values.map((value) => (
           <ValueChart key={value.Name} value={value} period={isLong ? 1 : 0} />

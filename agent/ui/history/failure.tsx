@@ -1,9 +1,9 @@
 /** Why the node was declared failed the last time (`rollcall why`). */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { At } from '../parts/since.tsx';
 import { tellFailure } from '../text/failure-story.ts';
 import { formatClock } from '../text/time.ts';
 import { useEvents } from './recorded-events.tsx';
-import { At } from './since.tsx';
 
 const kinds = new Set(['node.failed', 'node.evidence']);
 
@@ -17,7 +17,7 @@ export function FailureStorySection({ node, isFailed }: { node: string; isFailed
   return (
     <section class={isFailed ? 'story bad' : 'story'}>
       <h2>
-        {isFailed ? 'Why it is failed' : 'Its last failure'},{' '}
+        {isFailed ? 'Why it was declared failed' : 'Its last failure'},{' '}
         <At ms={Date.parse(failure.ObservedAt || failure.Time)} />
       </h2>
       <Story failure={failure} events={events} />
@@ -38,7 +38,7 @@ function Story({ failure, events }: { failure: HealthEvent; events: readonly Hea
       </p>
       <ol class="steps">
         {story.steps.map(({ atMs, text }) => (
-          <li key={text}>
+          <li key={`${atMs} ${text}`}>
             <time dateTime={new Date(atMs).toISOString()}>{formatClock(atMs)}</time> {text}
           </li>
         ))}

@@ -1,0 +1,109 @@
+/** The last hours, days and weeks of a check, node or service: a bar of its statuses, uptime by day, and its changes. */
+import { useState } from 'preact/hooks';
+import type { ApiHistory, ApiSpan } from '../data/api-types.ts';
+import { usePolled } from '../data/polled.ts';
+import { useMore } from '../parts/more.tsx';
+import { Output } from '../parts/output.tsx';
+import { Status, toneOf } from '../parts/status.tsx';
+import { daysShown, periodOf, type Timeline, withoutNodeFailures } from '../text/history.ts';
+import { formatAge, formatTime } from '../text/time.ts';
+import { StatusBar } from './status-bar.tsx';
+import { Uptime } from './uptime.tsx';
+
+const hourMs = 3_600_000;
+const ranges = {
+  '3 hours': 3 * hourMs,
+  '24 hours': 24 * hourMs,
+  '7 days': 168 * hourMs,
+  '30 days': 720 * hourMs,
+};
+type Range = keyof typeof ranges;
+const allDays = `${daysShown * 24}h`;
+const everyMs = 60_000;
+
+/** `check` is '' for the node itself. Loads the history again when `version` changes. */
+export function useHistory(node: string, check: string, version: unknown, since = allDays) {
+  return usePolled<ApiHistory>(
+    `/v1/events/history?${new URLSearchParams({ node, check, since })}`,
+    everyMs,
+    version,
+  )[0];
+}
+
+export function NodeHistory({ node, version }: { node: string; version: unknown }) {
+  return <History history={useHistory(node, '', version)} good="Alive" />;
+}
+
+export function CheckHistory({ node, check, version }: { node: string; check: string; version: unknown }) {
+  const own = useHistory(node, check, version);
+  const ofNode = useHistory(node, '', version);
+  const hasBoth = typeof own === 'object' && typeof ofNode === 'object';
+  return (
+    <>
+      <History history={hasBoth ? withoutNodeFailures(own, ofNode) : own} good="Passing" />
+      {typeof own === 'object' && <Changes history={own} />}
+    </>
+  );
+}
+
+export function ServiceHistory({ name, version }: { name: string; version: unknown }) {
+  const path = `/v1/events/history/service/${encodeURIComponent(name)}?since=${allDays}`;
+  return <History history={usePolled<Timeline>(path, everyMs, version)[0]} good="Available" />;
+}
+
+function History({ history, good }: { history: Timeline | string | undefined; good: string }) {
+  const [chosen, setRange] = useState<Range>();
+  if (history === undefined) return <p class="quiet">Loading the history …</p>;
+  if (typeof history === 'string') return <p class="quiet">The history cannot be loaded: {history}</p>;
+  const untilMs = Date.parse(history.Until);
+  // A new check has little to show in a day.
+  const isNew = untilMs - Date.parse(history.Spans[0]?.From ?? history.Until) < ranges['3 hours'];
+  const range = chosen ?? (isNew ? '3 hours' : '24 hours');
+  const period = { fromMs: untilMs - ranges[range], toMs: untilMs };
+  return (
+    <section>
+      <div class="title">
+        <h2>History</h2>
+        <fieldset class="choice">
+          <legend class="hidden-text">Period</legend>
+          {(Object.keys(ranges) as Range[]).map((name) => (
+            <button type="button" key={name} aria-pressed={name === range} onClick={() => setRange(name)}>
+              {name}
+            </button>
+          ))}
+        </fieldset>
+      </div>
+      <StatusBar history={history} period={period} />
+      <h3>{good} by day</h3>
+      <Uptime history={history} />
+    </section>
+  );
+}
+
+function Changes({ history }: { history: ApiHistory }) {
+  const { shown, more } = useMore<ApiSpan>(history.Spans.toReversed());
+  const untilMs = Date.parse(history.Until);
+  return (
+    <>
+      <h3>Changes</h3>
+      <ol class="changes">
+        {shown.map((span) => {
+          const { fromMs, toMs } = periodOf(span, history);
+          return (
+            <li key={`${span.Offset} ${span.From}`}>
+              <Status status={span.Status} />
+              <span>
+                {span.Offset === 0 ? 'before ' : ''}
+                {formatTime(fromMs, untilMs)}
+                <span class="quiet"> {span.To === '' ? 'until now' : `for ${formatAge(toMs - fromMs)}`}</span>
+              </span>
+              {toneOf(span.Status) !== 'good' && <Output text={span.Output} lines={3} />}
+            </li>
+          );
+        })}
+      </ol>
+      {more}
+      {history.Truncated && <p class="quiet">Older changes are no longer in the event log.</p>}
+    </>
+  );
+}

@@ -1,0 +1,57 @@
+import { toneOf } from '../parts/status.tsx';
+import { type Period, periodOf, type Timeline } from '../text/history.ts';
+import { formatAge, formatFull, formatTime } from '../text/time.ts';
+
+/** One coloured line from left (old) to right (now). */
+export function StatusBar({
+  history,
+  period,
+  small = false,
+}: {
+  history: Timeline;
+  period: Period;
+  small?: boolean;
+}) {
+  const lengthMs = period.toMs - period.fromMs;
+  const spans = history.Spans.map((span) => ({ span, ...periodOf(span, history) })).filter(
+    ({ toMs }) => toMs > period.fromMs,
+  );
+  // Failures are drawn last, so that the next span does not cover a short one.
+  spans.sort((a, b) => Number(toneOf(a.span.Status) === 'bad') - Number(toneOf(b.span.Status) === 'bad'));
+  const bad = spans.filter(({ span }) => toneOf(span.Status) === 'bad').length;
+  const label = bad === 0 ? 'no failure' : `${bad} ${bad === 1 ? 'failure' : 'failures'}`;
+  return (
+    <div class={small ? 'bar small' : 'bar'}>
+      <svg
+        viewBox="0 0 1000 10"
+        preserveAspectRatio="none"
+        role="img"
+        aria-label={`Last ${formatAge(lengthMs)}: ${label}`}
+      >
+        {spans.map(({ span, fromMs, toMs }) => {
+          const x = (Math.max(0, fromMs - period.fromMs) / lengthMs) * 1000;
+          const end = ((toMs - period.fromMs) / lengthMs) * 1000;
+          // A short failure must be visible too.
+          const width = Math.max(3, end - x);
+          return (
+            <rect
+              key={`${fromMs} ${span.Status}`}
+              class={toneOf(span.Status)}
+              x={Math.min(x, 1000 - width)}
+              width={width}
+              height="10"
+            >
+              <title>{`${span.Status || 'no data'} from ${formatFull(fromMs)}, ${formatAge(toMs - fromMs)}`}</title>
+            </rect>
+          );
+        })}
+      </svg>
+      {!small && (
+        <div class="ends">
+          <span>{formatTime(period.fromMs, period.toMs)}</span>
+          <span>now</span>
+        </div>
+      )}
+    </div>
+  );
+}

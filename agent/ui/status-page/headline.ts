@@ -1,0 +1,23 @@
+/** The state of all published services in one sentence. */
+import type { StatusPage } from '../../../proto/schema/status-page.ts';
+
+export type Incident = StatusPage['Incidents'][number];
+
+export function stateOf({ Start, End }: Incident, nowMs: number): 'Planned' | 'Ongoing' | 'Resolved' {
+  if (Date.parse(Start) > nowMs) return 'Planned';
+  return End === '' || Date.parse(End) > nowMs ? 'Ongoing' : 'Resolved';
+}
+
+export function headlineOf({ Stale, Time, Groups, Incidents }: StatusPage): { tone: string; text: string } {
+  const statuses = new Set(Groups.flatMap(({ Services }) => Services.map(({ Status }) => Status)));
+  if (Stale) return { tone: 'warn', text: 'The current status is unknown' };
+  if (statuses.has('critical'))
+    return { tone: 'bad', text: `${statuses.size === 1 ? 'All' : 'Some'} services are down` };
+  if (statuses.has('degraded')) return { tone: 'warn', text: 'Some services are degraded' };
+  if (statuses.has('maintenance')) return { tone: 'warn', text: 'Maintenance is in progress' };
+  if (Incidents.some((incident) => stateOf(incident, Date.parse(Time)) === 'Ongoing')) {
+    return { tone: 'warn', text: 'An incident is ongoing' };
+  }
+  if (statuses.has('')) return { tone: 'warn', text: 'The status of some services is unknown' };
+  return { tone: 'good', text: 'All services are operational' };
+}

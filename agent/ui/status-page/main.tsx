@@ -1,0 +1,120 @@
+/** The public status page at `/status`. It reads only `/v1/status/page`. */
+import { render } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import type { StatusPage } from '../../../proto/schema/status-page.ts';
+import { usePolled } from '../data/polled.ts';
+import { Uptime } from '../history/uptime.tsx';
+import { Status } from '../parts/status.tsx';
+import { formatDateTime, formatFull } from '../text/time.ts';
+import { headlineOf, type Incident, stateOf } from './headline.ts';
+
+const everyMs = 10_000;
+const labels: Readonly<Record<string, string>> = {
+  passing: 'Operational',
+  degraded: 'Degraded',
+  critical: 'Down',
+  maintenance: 'Maintenance',
+  '': 'Unknown',
+};
+
+function Page() {
+  const [found] = usePolled<StatusPage>('/v1/status/page', everyMs);
+  // The notes stay on the page while the agent does not respond.
+  const last = useRef<StatusPage | null>(null);
+  if (typeof found === 'object') last.current = found;
+  if (last.current === null)
+    return <h1>{found === undefined ? 'Loading …' : 'The status cannot be loaded'}</h1>;
+  return <Content page={typeof found === 'object' ? found : { ...last.current, Stale: true }} />;
+}
+
+function Content({ page }: { page: StatusPage }) {
+  const { Title, Time, Stale, Groups, Incidents } = page;
+  const { tone, text } = headlineOf(page);
+  const nowMs = Date.parse(Time);
+  const past = Incidents.filter((incident) => stateOf(incident, nowMs) === 'Resolved');
+  useEffect(() => {
+    document.title = `${Title}: ${text}`;
+  }, [Title, text]);
+  return (
+    <>
+      <h1>{Title}</h1>
+      <p class={`banner headline ${tone}`} role="status">
+        <strong>{text}</strong>
+      </p>
+      <p class="freshness">Updated {formatFull(nowMs)}</p>
+      <Notes
+        title="Notices"
+        incidents={Incidents.filter((incident) => !past.includes(incident))}
+        nowMs={nowMs}
+      />
+      {Groups.map((group) => (
+        <Group key={group.Name} group={group} isStale={Stale} />
+      ))}
+      <Notes title="Past incidents" incidents={past} nowMs={nowMs} />
+    </>
+  );
+}
+
+function Group({ group, isStale }: { group: StatusPage['Groups'][number]; isStale: boolean }) {
+  return (
+    <section>
+      <h2>{group.Name}</h2>
+      <ul class="checks">
+        {group.Services.map((service) => {
+          const status = isStale ? '' : service.Status;
+          return (
+            <li key={service.Name}>
+              <div class="title">
+                <h3>{service.Name}</h3>
+                <Status status={status} label={labels[status] ?? status} />
+              </div>
+              {service.Spans.length > 0 && <Uptime history={service} />}
+            </li>
+          );
+        })}
+      </ul>
+    </section>
+  );
+}
+
+function Notes({
+  title,
+  incidents,
+  nowMs,
+}: {
+  title: string;
+  incidents: readonly Incident[];
+  nowMs: number;
+}) {
+  if (incidents.length === 0) return null;
+  return (
+    <section>
+      <h2>{title}</h2>
+      <ol class="problems">
+        {incidents.map((incident) => {
+          const { Title, Text, Start, End } = incident;
+          const state = stateOf(incident, nowMs);
+          return (
+            <li key={`${Start} ${Title}`} class={state === 'Ongoing' ? 'warn' : ''}>
+              <div class="title">
+                <h3>{Title}</h3> <b>{state}</b>
+              </div>
+              <div class="since">
+                From {formatDateTime(Date.parse(Start))}
+                {End !== '' && ` to ${formatDateTime(Date.parse(End))}`}
+              </div>
+              <div class="note">{Text}</div>
+            </li>
+          );
+        })}
+      </ol>
+    </section>
+  );
+}
+
+render(
+  <main class="public">
+    <Page />
+  </main>,
+  document.getElementById('page')!,
+);

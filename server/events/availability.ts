@@ -1,0 +1,95 @@
+/**
+ * Availability of a service, from the health of its instances. As for Consul's clients, an instance is healthy unless its node has failed, or
+ * a check of the instance or of its node is critical. A warning is healthy.
+ */
+import type { ServiceHistoryAnswer } from '../../proto/rpc.ts';
+import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+
+type Span = ServiceHistoryAnswer['spans'][number];
+type Health = 'up' | 'down' | 'unknown';
+
+/** The node (`check` is '') or a check on which an instance depends. */
+interface Part {
+  readonly check: string;
+  /** A check of the service itself. */
+  readonly isOwn: boolean;
+  status: string;
+}
+
+export interface Instance {
+  readonly node: string;
+  readonly isInMaintenance: boolean;
+  /** With their current status. */
+  readonly parts: readonly Part[];
+}
+
+const unknownStatuses = new Set(['', 'pending', 'left']);
+const downStatuses = new Set(['failed', 'critical', 'stale']);
+
+export function instancesOf(catalog: Catalog, service: string): Instance[] {
+  return catalog.nodesWithService(service).flatMap((node) =>
+    catalog
+      .servicesOf(node)
+      .filter(({ name }) => name === service)
+      .map(({ id }) => instanceOf(catalog, node, id)),
+  );
+}
+
+function instanceOf(catalog: Catalog, node: string, serviceId: string): Instance {
+  const maintenance = [nodeMaintenance, serviceMaintenancePrefix + serviceId];
+  const rows = catalog.checksOf(node).filter((row) => row.serviceId === '' || row.serviceId === serviceId);
+  const checks = rows
+    .filter(({ id }) => id !== serfHealth && !maintenance.includes(id))
+    .map((row) => ({ check: row.id, isOwn: row.serviceId !== '', status: row.status }));
+  return {
+    node,
+    isInMaintenance: rows.some(({ id }) => maintenance.includes(id)),
+    parts: [{ check: '', isOwn: false, status: catalog.node(node)!.state }, ...checks],
+  };
+}
+
+/** Instances in maintenance do not count, unless all are in maintenance. */
+export function availabilityNow(instances: readonly Instance[]): string {
+  const inUse = instances.filter(({ isInMaintenance }) => !isInMaintenance);
+  if (inUse.length === 0 && instances.length > 0) return 'maintenance';
+  const counts = { up: 0, down: 0, unknown: 0 };
+  for (const { parts } of inUse) counts[healthOf(parts)] += 1;
+  return availabilityOf(counts);
+}
+
+/** Replays the changes of all parts in the order of their times. */
+export function availabilityOverTime(
+  instances: readonly Instance[],
+  spansOf: (node: string, check: string) => readonly Span[],
+): Span[] {
+  const changes = instances.flatMap((instance) => {
+    const parts = instance.parts.map((part) => ({ ...part, status: '' }));
+    return parts.flatMap((part) => spansOf(instance.node, part.check).map((span) => ({ span, part, parts })));
+  });
+  changes.sort((a, b) => a.span.fromMs - b.span.fromMs);
+  const counts = { up: 0, down: 0, unknown: instances.length };
+  const spans: Span[] = [];
+  for (const { span, part, parts } of changes) {
+    counts[healthOf(parts)] -= 1;
+    part.status = span.status;
+    counts[healthOf(parts)] += 1;
+    // Of several changes at the same time, only the result counts.
+    if (spans.at(-1)?.fromMs === span.fromMs) spans.pop();
+    const status = availabilityOf(counts);
+    if (status !== (spans.at(-1)?.status ?? '')) spans.push({ status, fromMs: span.fromMs });
+  }
+  return spans;
+}
+
+/** An instance with checks counts from their first result: earlier failures of its node are not failures of the service. */
+function healthOf(parts: readonly Part[]): Health {
+  const own = parts.filter(({ isOwn }) => isOwn);
+  if ((own.length > 0 ? own : parts).every(({ status }) => unknownStatuses.has(status))) return 'unknown';
+  return parts.some(({ status }) => downStatuses.has(status)) ? 'down' : 'up';
+}
+
+function availabilityOf({ up, down }: Readonly<Record<Health, number>>): string {
+  if (up === 0) return down === 0 ? '' : 'critical';
+  return down === 0 ? 'passing' : 'degraded';
+}
