@@ -62,7 +62,8 @@ export function variable({ env }: Io, name: string): string {
   return env[`ROLLCALL_${name}`] || env[`CONSUL_${name}`] || '';
 }
 
-export function apiOf(options: AgentOptions, io: Io): Api {
+/** `signal` cancels all requests. */
+export function apiOf(options: AgentOptions, io: Io, signal?: AbortSignal): Api {
   const tls = {
     caFile: options.caFile ?? variable(io, 'CACERT'),
     certFile: options.clientCert ?? variable(io, 'CLIENT_CERT'),
@@ -74,6 +75,8 @@ export function apiOf(options: AgentOptions, io: Io): Api {
   const usesTls = !['', ...falseWords].includes(variable(io, 'HTTP_SSL').toLowerCase());
   return new Api(usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address, {
     tls,
+    signal,
+    progress: io.progress,
     token: tokenOf(options, io),
   });
 }

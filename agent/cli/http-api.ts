@@ -1,11 +1,12 @@
 /** HTTP client of the commands. Every failure is an `Exit` with a one-line message. */
+import { withoutProgress } from './output/progress.ts';
 import type { Readable } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import { messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { parseAddress, urlHost } from '../../proto/text/address.ts';
 import { connectWithTls, defaultTls, tlsProblem } from './https.ts';
-import { Exit, exitFailed, exitUsage, stripControlChars } from './terminal.ts';
+import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from './terminal.ts';
 
 export const defaultHttpAddress = 'http://127.0.0.1:8500';
 const defaultPort = 8500;
@@ -34,6 +35,9 @@ export interface ApiOptions {
   /** Secret of an ACL token. */
   readonly token?: string;
   readonly tls?: TlsSettings;
+  /** Cancels all requests. */
+  readonly signal?: AbortSignal;
+  readonly progress?: Io['progress'];
 }
 
 export class Api {
@@ -41,13 +45,17 @@ export class Api {
   /** Of every request. */
   readonly headers: Readonly<Record<string, string>>;
   readonly #tls: TlsSettings;
+  readonly #signal: AbortSignal | undefined;
+  readonly #progress: Io['progress'];
   #dispatcher: Promise<Dispatcher> | undefined;
 
   /** `address` is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]. Throws `Exit` if it is invalid. */
-  constructor(address: string, { tls = defaultTls, token = '' }: ApiOptions = {}) {
+  constructor(address: string, { tls = defaultTls, token = '', signal, progress = withoutProgress }: ApiOptions = {}) {
     this.headers = token === '' ? {} : { 'X-Consul-Token': token };
     this.base = baseUrl(address);
     this.#tls = tls;
+this.#signal = signal;
+this.#progress = progress;
   }
 
   /** Connects for undici, with TLS if the address asks for it. */
@@ -112,13 +120,16 @@ export class Api {
     // Loaded late, because an agent imports this file too and should not need memory for undici.
     const { request } = await import('undici');
     const timeouts = { headersTimeout: responseTimeoutMs, bodyTimeout: responseTimeoutMs };
-    const response = await request(`${this.base}${path}${formatQuery(query)}`, {
+    const dispatcher = await this.dispatcher();
+const send = () => request(`${this.base}${path}${formatQuery(query)}`, {
       method,
-      dispatcher: await this.dispatcher(),
+      dispatcher,
+signal: this.#signal,
       headers: this.headers,
       ...timeouts,
       ...options,
-    }).catch((error) => {
+    });
+const response = await this.#progress(`Waiting for ${this.base}`, send).catch((error) => {
       throw unreachable(this.base, error);
     });
     if (response.statusCode < 400) return response;

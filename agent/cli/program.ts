@@ -40,32 +40,45 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
     () => import('./commands/config.ts'),
   ],
   schema: ['Print the JSON Schema of files and events.', () => import('./commands/schema.ts')],
+  completion: ['Print the completion script for bash, zsh or fish.', () => import('./commands/completion.ts')],
 };
 
 /** Runs one command line and returns the exit code: 0, 1 for a failure, 2 for wrong usage. */
 export async function run(argv: readonly string[], io: Io): Promise<number> {
   try {
-    const program = await build(argv, io);
-    await program.parseAsync(argv, { from: 'user' });
+    if (argv[0] === '__complete') await completeWords(argv.slice(1), io);
+    else await runCommand(argv, io);
     return 0;
   } catch (error) {
     return exitCodeOf(error, io);
   }
 }
 
-async function build(argv: readonly string[], io: Io): Promise<Command> {
-  const program = withIo(new Command('rollcall'), io)
-    .description('Gossip-based health checks with a durable, numbered event log.')
-    .version(programVersion, '-v, --version')
-    .helpCommand(false);
+async function runCommand(words: readonly string[], io: Io): Promise<void> {
+  const argv = words[0] === 'help' ? [...words.slice(1), '--help'] : words;
   const chosen = argv.find((word) => !word.startsWith('-'));
   if (chosen !== undefined && commands[chosen] === undefined) {
     const near = suggest(chosen, Object.keys(commands));
     const hint = near === undefined ? 'see rollcall --help' : `did you mean "${near}"?`;
     throw new Exit(exitUsage, `unknown command "${chosen}": ${hint}`);
   }
+  const program = await buildProgram(io, (name) => name === chosen);
+  await program.parseAsync(argv, { from: 'user' });
+}
+
+async function completeWords(words: readonly string[], io: Io): Promise<void> {
+  const { complete } = await import('./help/complete.ts');
+  await complete(await buildProgram(io, (name) => name === words[0]), words, io);
+}
+
+/** Commands that are not loaded have only their name and summary. */
+export async function buildProgram(io: Io, isLoaded: (name: string) => boolean): Promise<Command> {
+  const program = withIo(new Command('rollcall'), io)
+    .description('Gossip-based health checks with a durable, numbered event log.')
+    .version(programVersion, '-v, --version')
+    .helpCommand(false);
   for (const [name, [summary, load]] of Object.entries(commands)) {
-    if (name === chosen) {
+    if (isLoaded(name)) {
       const command = (await load()).command(io).name(name).description(summary);
       program.addCommand(withIo(command, io));
     } else program.command(name).description(summary).usage('[options]');

@@ -1,4 +1,5 @@
 /** Input and output of the commands, and their exit codes. */
+import { ProgressLine, type ProgressText, withoutProgress } from './output/progress.ts';
 
 export interface Io {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -8,6 +9,8 @@ export interface Io {
   print(text: string): Promise<void>;
   /** Writes to standard error. */
   printError(text: string): Promise<void>;
+  /** Shows `text` on standard error while long work runs. Shows nothing in a pipe or a file. */
+  progress<T>(text: ProgressText, work: () => Promise<T>): Promise<T>;
   /** SIGINT and SIGTERM abort the returned signal, so that the command can finish its work. A second one exits at once. */
   stopSignal(): AbortSignal;
 }
@@ -55,13 +58,21 @@ export function processIo(): Io {
   // Without a handler, a closed pipe would end the process with a stack trace.
   process.stdout.on('error', () => {});
   process.stderr.on('error', () => {});
+  // A program behind a pipe, such as a pager, may write to the same terminal.
+  const hasProgress = process.stdout.isTTY && process.stderr.isTTY && process.env.TERM !== 'dumb';
+  const line = new ProgressLine(process.stderr);
+  const print = (stream: NodeJS.WriteStream, text: string) => {
+    line.clear();
+    return write(stream, text);
+  };
   return {
+    progress: hasProgress ? (text, work) => line.during(text, work) : withoutProgress,
     env: process.env,
     get display() {
       return displayOf(process.stdout);
     },
-    print: (text) => write(process.stdout, text),
-    printError: (text) => write(process.stderr, text).catch(() => {}),
+    print: (text) => print(process.stdout, text),
+    printError: (text) => print(process.stderr, text).catch(() => {}),
     stopSignal,
   };
 }

@@ -1,4 +1,5 @@
 /** `--watch`: shows the output of a command again and again. */
+import { withoutProgress } from './output/progress.ts';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { messageOf } from '../../proto/errors.ts';
@@ -57,6 +58,7 @@ async function capture(
       text += part;
     },
     printError: io.printError,
+    progress: withoutProgress,
     stopSignal: io.stopSignal,
   };
   try {

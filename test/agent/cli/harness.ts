@@ -1,4 +1,5 @@
 /** Runs command lines against a fake agent and records their output. */
+import { withoutProgress } from '../../../agent/cli/output/progress.ts';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach } from 'vitest';
@@ -64,6 +65,7 @@ export async function fakeAgent(answer: (request: Request) => Reply | undefined)
 export class Terminal implements Io {
   readonly env: Record<string, string | undefined> = {};
   display: Display = plainDisplay;
+  readonly progress = withoutProgress;
   out = '';
   error = '';
   linesMax = Number.POSITIVE_INFINITY;

@@ -1,0 +1,90 @@
+/** `rollcall __complete WORD…`: completions of the last word, from the definitions of the commands and the names in the catalog. */
+import type { Argument, Command, Option } from 'commander';
+import { type AgentOptions, apiOf } from '../common-options.ts';
+import { list } from '../names.ts';
+import type { Io } from '../terminal.ts';
+
+/** The shell accepts no input while it waits. */
+const agentTimeoutMs = 2_000;
+
+type NameField = 'Node' | 'ServiceName' | 'CheckID';
+const anyName: readonly NameField[] = ['Node', 'ServiceName', 'CheckID'];
+/** Names that an option takes, or the argument of a command. */
+const nameFields: Readonly<Record<string, readonly NameField[]>> = {
+  '--node': ['Node'],
+  '--service': ['ServiceName'],
+  '--check': ['CheckID'],
+  ack: ['Node'],
+  checks: anyName,
+  'force-leave': ['Node'],
+  history: anyName,
+  run: ['ServiceName', 'CheckID'],
+  why: ['Node'],
+};
+
+/** What the words before the last one have selected. */
+interface Position {
+  command: Command;
+  /** The option that still needs its value. */
+  option: Option | undefined;
+  argumentCount: number;
+  readonly values: Record<string, string>;
+}
+
+/** Prints lines of `VALUE` or `VALUE\tDESCRIPTION`. The line `:files` or `:folders` makes the shell complete paths. */
+export async function complete(program: Command, words: readonly string[], io: Io): Promise<void> {
+  const split = words.flatMap((word) => /^(--[^=]+)=(.*)$/s.exec(word)?.slice(1) ?? [word]);
+  const current = split.pop() ?? '';
+  const flag = /^--[^=]+=/.exec(words.at(-1) ?? '')?.[0] ?? '';
+  const found = await candidates(positionAfter(program, split), current, io);
+  if (typeof found === 'string') return io.print(`${found}\n`);
+  const matching = found.filter((line) => line.startsWith(current));
+  await io.print(matching.map((line) => `${flag}${line}\n`).join(''));
+}
+
+function positionAfter(program: Command, words: readonly string[]): Position {
+  const at: Position = { command: program, option: undefined, argumentCount: 0, values: {} };
+  for (const word of words) {
+    const inner = at.command.commands.find((command) => command.name() === word);
+    if (at.option !== undefined) {
+      at.values[at.option.attributeName()] = word;
+      at.option = undefined;
+    } else if (word.startsWith('-')) {
+      at.option = at.command.options.find(({ long, short, required }) => required && [long, short].includes(word));
+    } else if (inner !== undefined) at.command = inner;
+    else at.argumentCount++;
+  }
+  return at;
+}
+
+type Candidates = readonly string[] | ':files' | ':folders';
+
+async function candidates(at: Position, current: string, io: Io): Promise<Candidates> {
+  const { command, option, argumentCount } = at;
+  if (option !== undefined) return valuesOf(option, at, io);
+  const help = command.createHelp();
+  const flags = help.visibleOptions(command).map(({ long, description }) => `${long}\t${description}`);
+  if (current.startsWith('-')) return flags;
+  if (command.commands.length > 0) return command.commands.map((inner) => `${inner.name()}\t${inner.description()}`);
+  const argument = command.registeredArguments.find(({ variadic }, index) => variadic || index === argumentCount);
+  return argument === undefined ? flags : valuesOf(argument, at, io);
+}
+
+async function valuesOf(target: Option | Argument, { command, values }: Position, io: Io): Promise<Candidates> {
+  if (target.argChoices !== undefined) return target.argChoices;
+  const usage = 'flags' in target ? target.flags : `<${target.name()}>`;
+  if (/<(file|path)/.test(usage)) return ':files';
+  if (/<(folder|directory)>/.test(usage)) return ':folders';
+  const fields = nameFields['flags' in target ? `--${target.name()}` : command.name()];
+  const usesAgent = command.options.some(({ long }) => long === '--http-addr');
+  return fields !== undefined && usesAgent ? readNames(fields, values, io) : [];
+}
+
+async function readNames(fields: readonly NameField[], options: AgentOptions, io: Io): Promise<string[]> {
+  const api = apiOf(options, io, AbortSignal.timeout(agentTimeoutMs));
+  // Members are known without servers, and their list is much shorter.
+  const names = fields.every((field) => field === 'Node')
+    ? (await list<{ Name: string }>(api, '/v1/agent/members'))?.map(({ Name }) => Name)
+    : (await list<Record<NameField, string>>(api, '/v1/health/state/any?stale'))?.flatMap((row) => fields.map((field) => row[field]));
+  return [...new Set(names)].filter((name) => /^\P{Cc}+$/u.test(name)).sort();
+}

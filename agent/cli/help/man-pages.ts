@@ -1,0 +1,107 @@
+/** Man pages from the definitions of the commands: rollcall(1), and one page for each command with its subcommands. */
+import type { Command } from 'commander';
+
+type Item = readonly [term: string, description: string];
+
+const exitCodes: readonly Item[] = [
+  ['0', 'Success.'],
+  ['1', 'The command failed.'],
+  ['2', 'Wrong usage, such as an unknown option.'],
+];
+const variables: readonly Item[] = [
+  ['ROLLCALL_HTTP_ADDR', 'Address of the agent. CONSUL_HTTP_ADDR also works.'],
+  ['ROLLCALL_HTTP_TOKEN', 'ACL token. CONSUL_HTTP_TOKEN also works.'],
+  ['NO_COLOR', 'Turns colors off.'],
+];
+
+/** Returns roff text by file name. `program` must have all commands loaded. */
+export function manPages(program: Command, date: Date): Map<string, string> {
+  const page = (command: Command, rest: readonly string[]): [string, string] => {
+    const name = pathOf(command).join('-');
+    const lines = [
+      `.TH ${name.toUpperCase()} 1 ${date.toISOString().slice(0, 10)} "rollcall ${program.version()}"`,
+      // A hyphenated option could not be copied.
+      '.nh',
+      '.ad l',
+      ...section('NAME', [`${roff(name)} \\- ${roff(command.description().replace(/\.$/, ''))}`]),
+      ...section('SYNOPSIS', [usageOf(command)]),
+      ...section('DESCRIPTION', descriptionOf(command)),
+      ...section('OPTIONS', optionsOf(command)),
+      ...rest,
+    ];
+    return [`${name}.1`, `${lines.join('\n')}\n`];
+  };
+  const index = program.commands.map((command): Item => [`rollcall-${command.name()}(1)`, command.description()]);
+  return new Map([
+    page(program, [
+      ...section('COMMANDS', items(index)),
+      ...section('ENVIRONMENT', items(variables)),
+      ...section('EXIT STATUS', items(exitCodes)),
+    ]),
+    ...program.commands.map((command) =>
+      page(command, [
+        ...section('COMMANDS', command.commands.flatMap(subcommand)),
+        ...section('SEE ALSO', ['.BR rollcall (1)']),
+      ]),
+    ),
+  ]);
+}
+
+function subcommand(command: Command): string[] {
+  if (command.commands.length > 0) return command.commands.flatMap(subcommand);
+  return [`.SS ${usageOf(command)}`, ...descriptionOf(command), ...optionsOf(command)];
+}
+
+function pathOf(command: Command): string[] {
+  return [...(command.parent === null ? [] : pathOf(command.parent)), command.name()];
+}
+
+function usageOf(command: Command): string {
+  return `\\fB${roff(pathOf(command).join(' '))}\\fR ${roff(command.usage())}`;
+}
+
+/** With the text of `addHelpText`, which commander only gives to its output. Indented lines are examples. */
+function descriptionOf(command: Command): string[] {
+  let text = '';
+  const output = { ...command.configureOutput() };
+  const writeOut = (part: string) => {
+    text += part;
+  };
+  command.configureOutput({ writeOut }).outputHelp();
+  command.configureOutput(output);
+  const added = text.replace(command.helpInformation(), '').split('\n').filter(Boolean);
+  return [
+    roff(command.description()),
+    ...added.flatMap((line) => (line.startsWith(' ') ? ['.nf', roff(line), '.fi'] : ['.PP', roff(line)])),
+  ];
+}
+
+function optionsOf(command: Command): string[] {
+  const help = command.createHelp();
+  return items([
+    ...help.visibleArguments(command).map((one): Item => [one.name(), help.argumentDescription(one)]),
+    ...help.visibleOptions(command).map((one): Item => [one.flags, help.optionDescription(one)]),
+  ]);
+}
+
+function section(title: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : [`.SH ${title}`, ...lines];
+}
+
+function items(list: readonly Item[]): string[] {
+  return list.flatMap(([term, description]) => ['.TP', `\\fB${roff(term)}\\fR`, roff(description)]);
+}
+
+/** roff would print typographic forms of these, which a shell does not understand. */
+const escapes: Readonly<Record<string, string>> = {
+  '\\': '\\e',
+  '-': '\\-',
+  "'": '\\(aq',
+  '`': '\\(ga',
+  '~': '\\(ti',
+  '…': '...',
+};
+
+function roff(text: string): string {
+  return text.replaceAll(/./gu, (character) => escapes[character] ?? character).replaceAll(/^\./gm, '\\&.');
+}

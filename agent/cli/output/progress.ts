@@ -1,0 +1,53 @@
+/** One line on a terminal that says what a command waits for, and for how long. Short work shows nothing. */
+import { cutEnd } from './width.ts';
+
+/** A function is called for each redraw, so that its text can have a count. */
+export type ProgressText = string | (() => string);
+
+const delayMs = 700;
+const frameMs = 100;
+const frames = '⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏';
+const clearLine = '\r\u001b[K';
+
+export class ProgressLine {
+  readonly #stream: { readonly columns: number; write(text: string): unknown };
+  #isRunning = false;
+  #isShown = false;
+
+  constructor(stream: { readonly columns: number; write(text: string): unknown }) {
+    this.#stream = stream;
+  }
+
+  /** Work that starts during other work keeps the first text. */
+  async during<T>(text: ProgressText, work: () => Promise<T>): Promise<T> {
+    if (this.#isRunning) return work();
+    this.#isRunning = true;
+    const startMs = performance.now();
+    const timer = setInterval(() => this.#draw(text, performance.now() - startMs), frameMs);
+    try {
+      return await work();
+    } finally {
+      clearInterval(timer);
+      this.clear();
+      this.#isRunning = false;
+    }
+  }
+
+  /** Call it before other output. The next frame appears below that output. */
+  clear(): void {
+    if (this.#isShown) this.#stream.write(clearLine);
+    this.#isShown = false;
+  }
+
+  #draw(text: ProgressText, elapsedMs: number): void {
+    if (elapsedMs < delayMs) return;
+    const frame = frames[Math.floor(elapsedMs / frameMs) % frames.length];
+    const line = `${frame} ${typeof text === 'string' ? text : text()} (${Math.round(elapsedMs / 1_000)}s)`;
+    this.#stream.write(clearLine + cutEnd(line, (this.#stream.columns || 80) - 1));
+    this.#isShown = true;
+  }
+}
+
+export function withoutProgress<T>(_text: ProgressText, work: () => Promise<T>): Promise<T> {
+  return work();
+}
