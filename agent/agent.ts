@@ -7,12 +7,15 @@
  * They stop in reverse order. Errors of this host (a port in use, an unreadable folder, a copied data directory) end the
  * start before gossip announces the agent.
  */
+
 import type { CheckTypes } from '../checks/types/check-type.ts';
 import { type CheckTypePorts, checkTypes } from '../checks/types/index.ts';
 import { messageOf } from '../proto/errors.ts';
+import { lazyImport } from '../proto/lazy-import.ts';
 import type { Clock, Disk, Random } from '../proto/ports.ts';
 import type { Rpc } from '../proto/rpc.ts';
 import type { DataFolder } from '../proto/store/data-dir.ts';
+import { formatAddress } from '../proto/text/address.ts';
 import { programVersion } from '../proto/version.ts';
 import type { StreamNetwork } from '../server/rpc/client.ts';
 import { AccessControl } from './acl/access-control.ts';
@@ -32,6 +35,7 @@ import { loadKeyring } from './gossip-runtime/keyring-file.ts';
 import { localTags } from './gossip-runtime/member-tags.ts';
 import { RetryJoin } from './gossip-runtime/retry-join.ts';
 import type { GossipKeys } from './gossip-runtime/thread-messages.ts';
+import { sharePending } from './host/share-pending.ts';
 import type { HttpContext } from './http/context.ts';
 import type { HttpsOptions } from './http/https.ts';
 import type { ListenerOptions, startHttp } from './http/server.ts';
@@ -55,6 +59,8 @@ import { agentIdentity } from './sync/agent-identity.ts';
 import { AntiEntropy } from './sync/anti-entropy.ts';
 import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
+
+const loadDoctor = lazyImport(() => import('./doctor/diagnose.ts'));
 
 /** The host as the agent uses it. */
 export interface AgentHost {
@@ -294,6 +300,13 @@ async function startParts(
           ...{ clock, rpc, config: config.acl, node: nodeName, isServer: server !== null },
           tokens: () => agentTokens.current(),
         });
+  const diagnose = sharePending(async () => {
+    const errors = {
+      connectionError: pool?.status().lastFailure ?? '',
+      syncError: sync.status().lastFailure,
+    };
+    return (await loadDoctor()).diagnose(current, { clock, rpc, gossip, ...errors });
+  });
   await startHttpServers(options, running, {
     acl,
     agentTokens,
@@ -321,6 +334,7 @@ async function startParts(
     raftStatus: () => server?.raftStatus() ?? null,
     orphansKilled: () => sandbox.orphansKilled,
     observedAddresses: () => notifications.observedAddresses(),
+    diagnose: () => diagnose(nodeName),
     reload: agent.reload,
     leave: agent.leave,
     stop: () => onEnd(null),
@@ -447,7 +461,7 @@ function keyringPathOf({ config, folder, keys }: AgentOptions): string | null {
 }
 
 async function startHttpServers(
-  { config, host }: AgentOptions,
+  { config, host, logger }: AgentOptions,
   running: RunningParts,
   context: HttpContext,
 ): Promise<void> {
@@ -466,6 +480,9 @@ async function startHttpServers(
         throw listenError(what, key, at, error);
       });
       running.onStop(() => http.stop());
+      logger.info(
+        `${how.readOnly ? 'read-only web page' : 'web page'}: ${pageUrl(config, http.address, how)}`,
+      );
     }
   };
   const https = { certificates: host.httpsCertificates, verifyIncoming: httpsVerifyIncoming };
@@ -476,6 +493,16 @@ async function startHttpServers(
     readOnly: true,
     statusPage: true,
   });
+}
+
+/** A browser cannot open an address such as 0.0.0.0. */
+function pageUrl(
+  { advertise }: AgentConfig,
+  { host, port }: AgentConfig['bind'],
+  { https }: ListenerOptions,
+): string {
+  const address = formatAddress({ host: ['0.0.0.0', '::'].includes(host) ? advertise.host : host, port });
+  return `${https === undefined ? 'http' : 'https'}://${address}/ui`;
 }
 
 async function startDnsServers(

@@ -39,6 +39,7 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   msgpackr: /^proto\/codec\.ts$/,
   yaml: /^agent\/config\//,
   commander: /^agent\/cli\//,
+  'terminal-kit': /^agent\/cli\/top\//,
   'dns-packet': /^agent\/dns\//,
   nodemailer: /^server\/notify\/receivers\//,
   ws: /^agent\/http\//,

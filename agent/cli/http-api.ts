@@ -1,11 +1,12 @@
 /** HTTP client of the commands. Every failure is an `Exit` with a one-line message. */
-import { withoutProgress } from './output/progress.ts';
+
 import type { Readable } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import { messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { parseAddress, urlHost } from '../../proto/text/address.ts';
 import { connectWithTls, defaultTls, tlsProblem } from './https.ts';
+import { withoutProgress } from './output/progress.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from './terminal.ts';
 
 export const defaultHttpAddress = 'http://127.0.0.1:8500';
@@ -50,12 +51,15 @@ export class Api {
   #dispatcher: Promise<Dispatcher> | undefined;
 
   /** `address` is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]. Throws `Exit` if it is invalid. */
-  constructor(address: string, { tls = defaultTls, token = '', signal, progress = withoutProgress }: ApiOptions = {}) {
+  constructor(
+    address: string,
+    { tls = defaultTls, token = '', signal, progress = withoutProgress }: ApiOptions = {},
+  ) {
     this.headers = token === '' ? {} : { 'X-Consul-Token': token };
     this.base = baseUrl(address);
     this.#tls = tls;
-this.#signal = signal;
-this.#progress = progress;
+    this.#signal = signal;
+    this.#progress = progress;
   }
 
   /** Connects for undici, with TLS if the address asks for it. */
@@ -121,15 +125,16 @@ this.#progress = progress;
     const { request } = await import('undici');
     const timeouts = { headersTimeout: responseTimeoutMs, bodyTimeout: responseTimeoutMs };
     const dispatcher = await this.dispatcher();
-const send = () => request(`${this.base}${path}${formatQuery(query)}`, {
-      method,
-      dispatcher,
-signal: this.#signal,
-      headers: this.headers,
-      ...timeouts,
-      ...options,
-    });
-const response = await this.#progress(`Waiting for ${this.base}`, send).catch((error) => {
+    const send = () =>
+      request(`${this.base}${path}${formatQuery(query)}`, {
+        method,
+        dispatcher,
+        signal: this.#signal,
+        headers: this.headers,
+        ...timeouts,
+        ...options,
+      });
+    const response = await this.#progress(`Waiting for ${this.base}`, send).catch((error) => {
       throw unreachable(this.base, error);
     });
     if (response.statusCode < 400) return response;

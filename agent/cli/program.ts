@@ -10,6 +10,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   agent: ['Run an agent.', () => import('./commands/agent.ts')],
   members: ['List the members of the cluster.', () => import('./commands/members.ts')],
   checks: ['List checks and their status.', () => import('./commands/checks.ts')],
+  top: ['Show checks, members and events live.', () => import('./commands/top.ts')],
   events: ['List or follow the events of the event log.', () => import('./commands/events.ts')],
   history: ['Show the uptime of a node or check.', () => import('./commands/history.ts')],
   why: ['Show why a node was declared failed.', () => import('./commands/why.ts')],
@@ -17,6 +18,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
     'Show what was notified, and send failed notifications again.',
     () => import('./commands/notify.ts'),
   ],
+  doctor: ['Find common problems of a host and its network.', () => import('./commands/doctor.ts')],
   info: ['Show debugging information about an agent.', () => import('./commands/info.ts')],
   join: ['Tell an agent to join a cluster.', () => import('./commands/join.ts')],
   leave: ['Gracefully leave the cluster and stop the agent.', () => import('./commands/leave.ts')],
@@ -40,7 +42,10 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
     () => import('./commands/config.ts'),
   ],
   schema: ['Print the JSON Schema of files and events.', () => import('./commands/schema.ts')],
-  completion: ['Print the completion script for bash, zsh or fish.', () => import('./commands/completion.ts')],
+  completion: [
+    'Print the completion script for bash, zsh or fish.',
+    () => import('./commands/completion.ts'),
+  ],
 };
 
 /** Runs one command line and returns the exit code: 0, 1 for a failure, 2 for wrong usage. */

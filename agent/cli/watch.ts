@@ -1,9 +1,10 @@
 /** `--watch`: shows the output of a command again and again. */
-import { withoutProgress } from './output/progress.ts';
+
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { messageOf } from '../../proto/errors.ts';
 import { durationMs, type SharedOptions } from './common-options.ts';
+import { withoutProgress } from './output/progress.ts';
 import { openScreen } from './output/screen.ts';
 import { Exit, type Io, isTerminal } from './terminal.ts';
 

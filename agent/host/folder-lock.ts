@@ -50,6 +50,11 @@ export async function socketPath(folder: string): Promise<string> {
   return process.platform === 'linux' ? `\0${name}` : `${tmpdir()}/${name}`;
 }
 
+/** As `ownerOf`, without taking the lock. Null if the folder does not exist. */
+export function lockOwner(folder: string): Promise<number | null> {
+  return socketPath(folder).then(ownerOf, () => null);
+}
+
 /** The process id of the owner, 0 when it does not answer, or null when it has ended. */
 async function ownerOf(path: string): Promise<number | null> {
   const socket = connect({ path });
@@ -57,7 +62,7 @@ async function ownerOf(path: string): Promise<number | null> {
   try {
     return Number(await text(socket));
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ECONNREFUSED' ? null : 0;
+    return ['ECONNREFUSED', 'ENOENT'].includes((error as NodeJS.ErrnoException).code ?? '') ? null : 0;
   }
 }
 

@@ -1,10 +1,12 @@
 /** Everything that the HTTP API needs from its agent. Tests replace any part of it. */
+
 import type { Clock, Random } from '../../proto/ports.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { ConfigDifference } from '../config/config-diff.ts';
+import type { Diagnosis } from '../doctor/finding.ts';
 import type { Membership } from '../gossip/membership.ts';
 import type { KeyOperation } from '../gossip/serf/internal-queries.ts';
 import type { KeyReport } from '../gossip/serf/key-manager.ts';
@@ -63,6 +65,8 @@ export interface HttpContext {
   orphansKilled(): number;
   /** Addresses from which other members receive our gossip, if they differ from the advertised one. */
   observedAddresses(): readonly ObservedAddress[];
+  /** Findings for `rollcall doctor`. Concurrent calls share one examination. */
+  diagnose(): Promise<Diagnosis>;
   reload(): Promise<ConfigDifference>;
   /** Leaves the cluster. Rejects with QUORUM if the servers would lose their quorum. */
   leave(): Promise<void>;

@@ -13,7 +13,7 @@ import { type WatchOptions, watch, withWatch } from '../watch.ts';
 type LocalCheck = ReturnType<typeof shapeLocalCheck>;
 type AddedKeys = 'RollcallStatus' | 'LastChange' | 'LastResult' | 'Restored';
 /** Agents of Consul have no added keys, and only `--local` has the last two. */
-type ApiCheck = Omit<LocalCheck, AddedKeys> & Partial<Pick<LocalCheck, AddedKeys>>;
+export type ApiCheck = Omit<LocalCheck, AddedKeys> & Partial<Pick<LocalCheck, AddedKeys>>;
 
 interface Options extends SharedOptions, WatchOptions {
   readonly local?: boolean;
@@ -75,7 +75,7 @@ async function printOutput(check: ApiCheck, io: Io): Promise<void> {
   await io.print(`\n${stripControlChars(`${check.Node}/${check.CheckID}`)}\n${lines.join('')}`);
 }
 
-function textOf(check: ApiCheck): string {
+export function textOf(check: ApiCheck): string {
   return statusOf(check) === 'maintenance' ? check.Notes : check.Output;
 }
 
@@ -88,7 +88,7 @@ async function read(options: Options, api: Api): Promise<ApiCheck[]> {
   return api.json<ApiCheck[]>('/v1/health/state/any');
 }
 
-function byWorst(a: ApiCheck, b: ApiCheck): number {
+export function byWorst(a: ApiCheck, b: ApiCheck): number {
   return (
     rank(a) - rank(b) ||
     a.Node.localeCompare(b.Node) ||
@@ -97,7 +97,7 @@ function byWorst(a: ApiCheck, b: ApiCheck): number {
   );
 }
 
-function statusOf(check: ApiCheck): string {
+export function statusOf(check: ApiCheck): string {
   return check.RollcallStatus ?? check.Status;
 }
 

@@ -11,6 +11,10 @@ export type ApiMember = ReturnType<typeof shapeMember>;
 
 const states = ['none', 'alive', 'leaving', 'left', 'failed'];
 
+/** An agent always knows itself, so an empty list was filtered by access control. */
+export const noMembers =
+  'Access control hides all nodes: set --token or ROLLCALL_HTTP_TOKEN to a token with node:read.';
+
 interface Options extends SharedOptions, WatchOptions {
   readonly status?: string;
 }
@@ -41,7 +45,7 @@ async function show(options: Options, io: Io): Promise<void> {
   });
 }
 
-function stateOf(member: ApiMember): string {
+export function stateOf(member: ApiMember): string {
   return states[member.Status] ?? String(member.Status);
 }
 
@@ -51,7 +55,7 @@ function buildOf({ Tags: { build = '' } }: ApiMember): string {
 }
 
 /** Servers of rollcall have the tag `rc_port`, agents of Consul the tag `role`; agents of Serf have neither. */
-function typeOf(member: ApiMember): string {
+export function typeOf(member: ApiMember): string {
   if (member.Tags.rc_port !== undefined || member.Tags.role === 'consul') return 'server';
   return member.Tags.role === 'node' ? 'agent' : '';
 }

@@ -50,7 +50,9 @@ function positionAfter(program: Command, words: readonly string[]): Position {
       at.values[at.option.attributeName()] = word;
       at.option = undefined;
     } else if (word.startsWith('-')) {
-      at.option = at.command.options.find(({ long, short, required }) => required && [long, short].includes(word));
+      at.option = at.command.options.find(
+        ({ long, short, required }) => required && [long, short].includes(word),
+      );
     } else if (inner !== undefined) at.command = inner;
     else at.argumentCount++;
   }
@@ -65,12 +67,19 @@ async function candidates(at: Position, current: string, io: Io): Promise<Candid
   const help = command.createHelp();
   const flags = help.visibleOptions(command).map(({ long, description }) => `${long}\t${description}`);
   if (current.startsWith('-')) return flags;
-  if (command.commands.length > 0) return command.commands.map((inner) => `${inner.name()}\t${inner.description()}`);
-  const argument = command.registeredArguments.find(({ variadic }, index) => variadic || index === argumentCount);
+  if (command.commands.length > 0)
+    return command.commands.map((inner) => `${inner.name()}\t${inner.description()}`);
+  const argument = command.registeredArguments.find(
+    ({ variadic }, index) => variadic || index === argumentCount,
+  );
   return argument === undefined ? flags : valuesOf(argument, at, io);
 }
 
-async function valuesOf(target: Option | Argument, { command, values }: Position, io: Io): Promise<Candidates> {
+async function valuesOf(
+  target: Option | Argument,
+  { command, values }: Position,
+  io: Io,
+): Promise<Candidates> {
   if (target.argChoices !== undefined) return target.argChoices;
   const usage = 'flags' in target ? target.flags : `<${target.name()}>`;
   if (/<(file|path)/.test(usage)) return ':files';
@@ -85,6 +94,8 @@ async function readNames(fields: readonly NameField[], options: AgentOptions, io
   // Members are known without servers, and their list is much shorter.
   const names = fields.every((field) => field === 'Node')
     ? (await list<{ Name: string }>(api, '/v1/agent/members'))?.map(({ Name }) => Name)
-    : (await list<Record<NameField, string>>(api, '/v1/health/state/any?stale'))?.flatMap((row) => fields.map((field) => row[field]));
+    : (await list<Record<NameField, string>>(api, '/v1/health/state/any?stale'))?.flatMap((row) =>
+        fields.map((field) => row[field]),
+      );
   return [...new Set(names)].filter((name) => /^\P{Cc}+$/u.test(name)).sort();
 }

@@ -31,7 +31,9 @@ export function manPages(program: Command, date: Date): Map<string, string> {
     ];
     return [`${name}.1`, `${lines.join('\n')}\n`];
   };
-  const index = program.commands.map((command): Item => [`rollcall-${command.name()}(1)`, command.description()]);
+  const index = program.commands.map(
+    (command): Item => [`rollcall-${command.name()}(1)`, command.description()],
+  );
   return new Map([
     page(program, [
       ...section('COMMANDS', items(index)),

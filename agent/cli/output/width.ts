@@ -43,3 +43,26 @@ function start(text: string, widthMax: number): string {
   }
   return kept;
 }
+
+/** Breaks one line at spaces. A longer word stays whole, so that a path can be copied. */
+export function wrap(text: string, widthMax: number): string[] {
+  const lines: string[] = [];
+  for (const word of text.split(' ')) {
+    const last = lines.at(-1);
+    if (last === undefined || widthOf(`${last} ${word}`) > widthMax) lines.push(word);
+    else lines[lines.length - 1] = `${last} ${word}`;
+  }
+  return lines;
+}
+
+/** Breaks one line wherever it reaches the width. */
+export function splitAtWidth(text: string, widthMax: number): string[] {
+  const lines: string[] = [];
+  let rest = text;
+  do {
+    const line = start(rest, Math.max(2, widthMax));
+    lines.push(line);
+    rest = rest.slice(line.length);
+  } while (rest !== '');
+  return lines;
+}

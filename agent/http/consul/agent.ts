@@ -25,6 +25,10 @@ export const agentRoutes = {
     access: 'agent:read',
     handler: async (_request, context) => json(await agentInfo(context)),
   },
+  'PUT /v1/agent/doctor': {
+    access: 'agent:write',
+    handler: async (_request, context) => json(await context.diagnose()),
+  },
   'GET /v1/agent/members': { access: { filtered: ['node:read'] }, handler: members },
   'PUT /v1/agent/join/{address}': { access: 'agent:write', handler: join },
   'PUT /v1/agent/leave': { access: 'agent:write', handler: leave },

@@ -107,6 +107,13 @@ export const agentOperations = {
     }),
   },
   'GET /v1/agent/info': { summary: 'Connections, journal, gossip and Raft of the agent.', answer: info },
+  'PUT /v1/agent/doctor': {
+    summary: 'Examine the host of the agent and its connections, as `rollcall doctor` does.',
+    answer: z.object({
+      Node: text,
+      Findings: z.array(z.object({ Subject: text, Status: text, Message: text, Advice: text })),
+    }),
+  },
   'GET /v1/agent/members': {
     summary: 'The members that the agent knows by gossip.',
     query: filter,

@@ -1,8 +1,9 @@
 /** Runs command lines against a fake agent and records their output. */
-import { withoutProgress } from '../../../agent/cli/output/progress.ts';
+
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach } from 'vitest';
+import { withoutProgress } from '../../../agent/cli/output/progress.ts';
 import { run } from '../../../agent/cli/program.ts';
 import { type Display, type Io, OutputClosedError, plainDisplay } from '../../../agent/cli/terminal.ts';
 

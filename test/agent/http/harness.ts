@@ -138,6 +138,7 @@ export async function startApi(
     saved: async () => {},
     journalLength: () => 7,
     raftStatus: () => null,
+    diagnose: async () => ({ Node: 'web-1', Findings: [] }),
     orphansKilled: () => 2,
     reload: async () => ({
       items: [{ item: 'check', id: 'web', change: 'added' }],

@@ -1,0 +1,76 @@
+/** `rollcall doctor`: prints the findings of a running agent, or examines this host for a configuration. */
+import { Command } from 'commander';
+import { loadConfigInChild } from '../../config/load-in-child.ts';
+import { formatProblem } from '../../config/problems.ts';
+import { critical, type Diagnosis, type Finding, warning } from '../../doctor/finding.ts';
+import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { HttpError, parseJson } from '../http-api.ts';
+import { paintStatus } from '../output/colors.ts';
+import { wrap } from '../output/width.ts';
+import { type Display, Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { requestOf, withAgentFlags } from './agent.ts';
+
+const help = `
+Without options, the running agent examines itself. For an agent that does not start, run this command as its user and with its options:
+  rollcall doctor --config /etc/rollcall.d --data-dir /var/lib/rollcall
+The exit code is 1 if a finding is critical.`;
+
+export function command(io: Io): Command {
+  const agentFlags = withAgentFlags(new Command()).options.map((option) => option.attributeName());
+  return withAgentFlags(withAgent(new Command()).optionsGroup('Options of an agent that is not running:'))
+    .addHelpText('after', help)
+    .action(async (options: SharedOptions) => {
+      const flags = Object.entries(options).filter(([name]) => agentFlags.includes(name));
+      const diagnosis = await io.progress('Examining the host and its connections', () =>
+        flags.length > 0 ? examineHost(Object.fromEntries(flags)) : askAgent(options, io),
+      );
+      if (options.format === 'json') await printJson(io, diagnosis);
+      else await io.print(formatDiagnosis(diagnosis, io.display));
+      if (diagnosis.Findings.some(({ Status }) => Status === 'critical')) throw new Exit(exitFailed);
+    });
+}
+
+async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
+  const api = apiOf(options, io);
+  try {
+    return parseJson(await api.put('/v1/agent/doctor'), api.base);
+  } catch (error) {
+    if (!(error instanceof Exit) || error.code !== exitFailed) throw error;
+    const local =
+      'To examine this host without the agent, pass the options of the agent: rollcall doctor --config PATH --data-dir PATH';
+    const recovery =
+      error instanceof HttpError && /ACL|denied/.test(error.message)
+        ? 'The token of acl.tokens.agent_recovery also works without servers. '
+        : '';
+    return { Node: '', Findings: [{ Subject: 'agent', ...critical(error.message, recovery + local) }] };
+  }
+}
+
+async function examineHost(flags: Parameters<typeof requestOf>[0]): Promise<Diagnosis> {
+  const { config, problems } = await loadConfigInChild(requestOf(flags));
+  const found = problems.map((problem) => ({
+    Subject: 'config',
+    ...(problem.level === 'error' ? critical : warning)(formatProblem(problem), ''),
+  }));
+  if (config === null) return { Node: '', Findings: found };
+  const { diagnose } = await import('../../doctor/diagnose.ts');
+  const { Node, Findings } = await diagnose(config, null);
+  return { Node, Findings: [...found, ...Findings] };
+}
+
+function formatDiagnosis({ Node, Findings }: Diagnosis, display: Display): string {
+  const counts = ['critical', 'warning', 'passing'].map(
+    (status) => `${Findings.filter(({ Status }) => Status === status).length} ${status}`,
+  );
+  const summary = Node === '' ? '' : `\n${stripControlChars(Node)}: ${counts.join(', ')}\n`;
+  return Findings.map((finding) => formatFinding(finding, display)).join('') + summary;
+}
+
+/** Unlike in a table, no text is cut. */
+function formatFinding({ Status, Subject, Message, Advice }: Finding, { columns, colors }: Display): string {
+  const [status, subject] = [stripControlChars(Status).padEnd(10), stripControlChars(Subject).padEnd(14)];
+  const indent = ' '.repeat(status.length + subject.length);
+  const texts = Advice === '' ? [Message] : [Message, `→ ${Advice}`];
+  const lines = texts.flatMap((text) => wrap(stripControlChars(text), columns - indent.length));
+  return `${colors ? paintStatus(Status, status) : status}${subject}${lines.join(`\n${indent}`)}\n`;
+}

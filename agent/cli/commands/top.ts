@@ -1,0 +1,37 @@
+/** `rollcall top`: a live full-screen view of checks, members and events. */
+import { Command, Option } from 'commander';
+import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
+import { withoutProgress } from '../output/progress.ts';
+import { Exit, exitUsage, type Io, isTerminal } from '../terminal.ts';
+import { ClusterData } from '../top/cluster-data.ts';
+
+const keys = `
+Keys:
+  1 2 3, Tab    checks, members, events
+  Up Down, k j  select a row; also PageUp, PageDown, Home, End
+  Enter         show the details of the row
+  /             filter the rows
+  Esc           close the details, or clear the filter
+  q, Ctrl-C     quit`;
+
+export function command(io: Io): Command {
+  return withConnection(new Command())
+    .addOption(
+      new Option('--interval <time>', 'time between updates').argParser(durationMs).default(2_000, '2s'),
+    )
+    .addHelpText('after', keys)
+    .action(async (options: AgentOptions & { readonly interval: number }) => {
+      if (!isTerminal(io.display) || !process.stdin.isTTY || io.env.TERM === 'dumb') {
+        throw new Exit(exitUsage, 'top needs a terminal: use `ssh -t`, or `rollcall checks --watch`');
+      }
+      // A wrong address or token is an ordinary error. Later errors are shown on the screen.
+      await apiOf(options, io).get('/v1/agent/members');
+      const { showTop } = await import('../top/screen.ts');
+      const quit = new AbortController();
+      const data = new ClusterData(
+        apiOf(options, { ...io, progress: withoutProgress }, quit.signal),
+        options.interval,
+      );
+      await showTop(data, quit, io);
+    });
+}

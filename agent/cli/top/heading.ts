@@ -1,0 +1,64 @@
+/** The first lines of `rollcall top`: leader, counts, and a banner while the data is not current. */
+import type { ClusterStatus } from '../../http/cluster-status.ts';
+import { statusOf } from '../commands/checks.ts';
+import { stateOf } from '../commands/members.ts';
+import { clockTime, shortDuration } from '../output/age.ts';
+import { paint, paintStatus } from '../output/colors.ts';
+import { cutEnd, padded, wrap } from '../output/width.ts';
+import { type Display, stripControlChars } from '../terminal.ts';
+import type { ClusterData, Source } from './cluster-data.ts';
+
+/** Why the screen may be wrong; empty while the data is current. */
+export function warningsOf(data: ClusterData, shown: Source<unknown>, nowMs: number): string[] {
+  const { status, checks, members } = data;
+  const warnings =
+    status.value?.Leader === '' && data.problemOf(status, nowMs) === '' ? [noLeader(status.value)] : [];
+  const late = [shown, checks, members, status].find((source) => data.problemOf(source, nowMs) !== '');
+  if (late === undefined) return warnings;
+  const time = clockTime(new Date(late.readAtMs).toISOString(), nowMs);
+  const age =
+    late.value === null ? 'NO DATA' : `STALE: data of ${time}, ${shortDuration(nowMs - late.readAtMs)} ago`;
+  return [...warnings, `${age}: ${data.problemOf(late, nowMs)}`];
+}
+
+function noLeader({ Servers }: ClusterStatus): string {
+  const gone = Servers.filter(({ State }) => State !== 'alive').length;
+  const reason = gone === 0 ? 'no leader' : `no leader, ${gone} of ${Servers.length} servers are gone`;
+  return `STALE: ${Servers.length === 0 ? 'no server is known' : reason}: nothing is recorded`;
+}
+
+export function titleLines(
+  { status, checks, members }: ClusterData,
+  display: Display,
+  nowMs: number,
+): string[] {
+  const { Agent = '?', Datacenter = '?', Leader = '?' } = status.value ?? {};
+  const time = ` ${clockTime(new Date(nowMs).toISOString(), nowMs)}`;
+  const width = display.columns - time.length;
+  const title = stripControlChars(`Agent    ${Agent} in ${Datacenter}, leader: ${Leader || 'none'}`);
+  return [
+    padded(cutEnd(title, width), width) + time,
+    countLine('Checks   ', checks.value?.map(statusOf), display),
+    countLine('Members  ', members.value?.map(stateOf).sort(), display),
+  ];
+}
+
+function countLine(
+  label: string,
+  states: readonly string[] | undefined,
+  { columns, colors }: Display,
+): string {
+  const counts = new Map<string, number>();
+  for (const state of states ?? []) counts.set(state, (counts.get(state) ?? 0) + 1);
+  const text = [...counts].map(([state, count]) => `${count} ${state}`).join(', ');
+  const line = cutEnd(label + stripControlChars(text || '-'), columns);
+  return colors ? line.replaceAll(/\d+ (\w+)/g, (part, state) => paintStatus(state, part)) : line;
+}
+
+export function bannerLines(warnings: readonly string[], { columns, colors }: Display): string[] {
+  return warnings
+    .flatMap((text) => wrap(stripControlChars(text), columns).slice(0, 3))
+    .map((line) =>
+      paint(colors ? ['bgRed', 'whiteBright', 'bold'] : 'inverse', padded(cutEnd(line, columns), columns)),
+    );
+}

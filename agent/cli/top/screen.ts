@@ -1,0 +1,53 @@
+/** Connects the view of `rollcall top` to the terminal. terminal-kit knows the keys and control sequences of each kind of terminal. */
+import terminalKit from 'terminal-kit';
+import type { Io } from '../terminal.ts';
+import type { ClusterData } from './cluster-data.ts';
+import { TopView } from './view.ts';
+
+/** Ages change also while no response arrives. */
+const redrawMs = 1_000;
+
+/** Runs until a key or a signal aborts `quit`, and restores the terminal. */
+export async function showTop(data: ClusterData, quit: AbortController, io: Io): Promise<void> {
+  const { terminal } = terminalKit;
+  const view = new TopView(data);
+  let shown: readonly string[] = [];
+  const draw = () => {
+    if (quit.signal.aborted) return;
+    const { display } = io;
+    const lines = view.render(display, Date.now());
+    for (const [index, line] of lines.entries()) {
+      if (line === shown[index]) continue;
+      terminal
+        .moveTo(1, index + 1)
+        .styleReset()
+        .eraseLine();
+      // Outputs of checks may contain terminal-kit's markup, such as `^r` and `%s`.
+      terminal.noFormat(line);
+    }
+    shown = lines;
+  };
+  const redraw = () => {
+    shown = [];
+    draw();
+  };
+  const timer = setInterval(draw, redrawMs);
+  quit.signal.addEventListener('abort', () => {
+    clearInterval(timer);
+    terminal.grabInput(false);
+    terminal.hideCursor(false);
+    terminal.fullscreen(false);
+  });
+  io.stopSignal().addEventListener('abort', () => quit.abort());
+  process.once('exit', () => quit.abort());
+  terminal.fullscreen(true);
+  terminal.hideCursor();
+  terminal.grabInput(true);
+  terminal.on('resize', redraw);
+  terminal.on('key', (key: string) => {
+    if (key === 'CTRL_L') redraw();
+    else if (view.press(key)) draw();
+    else quit.abort();
+  });
+  await data.poll(quit.signal, draw).finally(() => quit.abort());
+}

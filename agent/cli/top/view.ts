@@ -1,0 +1,151 @@
+/** What `rollcall top` shows, and what its keys do. No I/O. */
+import { noMembers } from '../commands/members.ts';
+import { paint } from '../output/colors.ts';
+import { formatTable } from '../output/table.ts';
+import { cutEnd, splitAtWidth, wrap } from '../output/width.ts';
+import { type Display, stripControlChars } from '../terminal.ts';
+import type { ClusterData } from './cluster-data.ts';
+import { bannerLines, titleLines, warningsOf } from './heading.ts';
+import { type Row, tabs } from './tabs.ts';
+
+export class TopView {
+  readonly #data: ClusterData;
+  #tab = tabs[0]!;
+  #mode: 'list' | 'filter' | 'details' = 'list';
+  #filter = '';
+  /** Key of the selected row. Null: the first row, so that new failures appear on the screen. */
+  #selected: string | null = null;
+  #firstDetailsLine = 0;
+  /** Both as last rendered. */
+  #rows: readonly Row[] = [];
+  #pageRows = 1;
+
+  constructor(data: ClusterData) {
+    this.#data = data;
+  }
+
+  /** `key` is a character, or a name of terminal-kit such as `PAGE_UP`. Returns false to quit. */
+  press(key: string): boolean {
+    if (key === 'CTRL_C' || (key === 'q' && this.#mode !== 'filter')) return false;
+    if (this.#mode === 'filter') this.#editFilter(key);
+    else if (key === 'TAB') this.#openTab((tabs.indexOf(this.#tab) + 1) % tabs.length);
+    else if (/^[123]$/.test(key)) this.#openTab(Number(key) - 1);
+    else if (key === '/') this.#mode = 'filter';
+    else if (key === 'ESCAPE' && this.#mode === 'list') this.#filter = '';
+    else if (key === 'ENTER' || key === 'ESCAPE') this.#toggleDetails();
+    else this.#move(key);
+    return true;
+  }
+
+  /** Returns `display.rows` lines. */
+  render(display: Display, nowMs: number): string[] {
+    const warnings = warningsOf(this.#data, this.#data[this.#tab.name], nowMs);
+    // Old data must not look green.
+    const content = { ...display, colors: display.colors && warnings.length === 0 };
+    const heading = [
+      ...titleLines(this.#data, content, nowMs),
+      ...bannerLines(warnings, display),
+      '',
+      this.#tabLine(),
+    ];
+    const height = Math.max(2, display.rows - heading.length - 1);
+    const filter = this.#filter.toLowerCase();
+    this.#pageRows = height - 1;
+    this.#rows = this.#tab
+      .rows(this.#data, nowMs)
+      .filter(({ cells }) => cells.some((cell) => cell.toLowerCase().includes(filter)));
+    const body = this.#mode === 'details' ? this.#details(display.columns, height) : this.#list(content);
+    const filled = Array.from({ length: height }, (_, index) => body[index] ?? '');
+    return [...heading, ...filled, cutEnd(this.#footer(), display.columns)].slice(0, display.rows);
+  }
+
+  get #index(): number {
+    return Math.max(
+      0,
+      this.#rows.findIndex(({ key }) => key === this.#selected),
+    );
+  }
+
+  #openTab(index: number): void {
+    this.#tab = tabs[index]!;
+    this.#mode = 'list';
+    this.#selected = null;
+  }
+
+  #toggleDetails(): void {
+    const row = this.#rows[this.#index];
+    this.#mode = this.#mode === 'list' && row !== undefined ? 'details' : 'list';
+    this.#selected = this.#mode === 'list' && this.#index === 0 ? null : row!.key;
+    this.#firstDetailsLine = 0;
+  }
+
+  #editFilter(key: string): void {
+    if (key === 'ESCAPE') this.#filter = '';
+    if (key === 'ESCAPE' || key === 'ENTER') this.#mode = 'list';
+    else if (key === 'BACKSPACE') this.#filter = this.#filter.replace(/.$/u, '');
+    else if (/^\P{Cc}$/u.test(key)) this.#filter += key;
+  }
+
+  #move(key: string): void {
+    const [page, all] = [this.#pageRows, Number.MAX_SAFE_INTEGER];
+    const step =
+      { UP: -1, k: -1, DOWN: 1, j: 1, PAGE_UP: -page, PAGE_DOWN: page, HOME: -all, END: all }[key] ?? 0;
+    if (this.#mode === 'details') this.#firstDetailsLine += step;
+    else {
+      const index = Math.min(this.#index + step, this.#rows.length - 1);
+      this.#selected = index > 0 ? this.#rows[index]!.key : null;
+    }
+  }
+
+  #tabLine(): string {
+    return tabs
+      .map((tab, index) =>
+        tab === this.#tab ? paint('inverse', `[${index + 1} ${tab.name}]`) : ` ${index + 1} ${tab.name} `,
+      )
+      .join(' ');
+  }
+
+  #list(display: Display): string[] {
+    if (this.#rows.length === 0) return wrap(this.#emptyText(), display.columns);
+    const at = this.#index % this.#pageRows;
+    const first = this.#index - at;
+    const page = this.#rows.slice(first, first + this.#pageRows).map(({ cells }) => cells);
+    const options = {
+      display: { ...display, columns: display.columns - 2 },
+      optional: this.#tab.name === 'events' ? ['Service', 'Output'] : ['Service'],
+    };
+    const [header, ...lines] = formatTable(this.#tab.header, page, options).trimEnd().split('\n');
+    return [
+      paint('bold', `  ${header}`),
+      ...lines.map((line, index) => `${index === at ? '>' : ' '} ${line}`),
+    ];
+  }
+
+  #emptyText(): string {
+    const { name } = this.#tab;
+    if (this.#data[name].value === null) return `Waiting for the ${name} …`;
+    if (this.#data.members.value?.length === 0) return noMembers;
+    return this.#filter === '' ? `There are no ${name}.` : `No ${name} match the filter.`;
+  }
+
+  #details(columns: number, height: number): string[] {
+    const row = this.#rows.find(({ key }) => key === this.#selected);
+    if (row === undefined) return ['This row is no longer in the list.'];
+    const facts = this.#tab.header.flatMap((name, index) =>
+      name === 'Output' || row.cells[index] === '' ? [] : [name.padEnd(9) + row.cells[index]],
+    );
+    const lines = [...facts, '', ...row.details().trimEnd().split(/\r?\n/)]
+      .flatMap((line) => wrap(stripControlChars(line), columns))
+      .flatMap((line) => splitAtWidth(line, columns));
+    this.#firstDetailsLine = Math.max(0, Math.min(this.#firstDetailsLine, lines.length - height));
+    return lines.slice(this.#firstDetailsLine);
+  }
+
+  #footer(): string {
+    if (this.#mode === 'filter') return `Filter: ${this.#filter}_   Enter keep  Esc clear`;
+    if (this.#mode === 'details') return 'q quit  Esc back  ↑↓ scroll';
+    const position = this.#rows.length === 0 ? '' : `${this.#index + 1} of ${this.#rows.length}`;
+    const filter = this.#filter === '' ? '/ filter' : `Esc clear "${this.#filter}"`;
+    return `q quit  Tab next list  ↑↓ select  Enter details  ${filter}   ${position}`;
+  }
+}

@@ -1,0 +1,54 @@
+/** The certificate files, which the agent reads at its next start or reload. */
+import { X509Certificate } from 'node:crypto';
+import { messageOf } from '../../proto/errors.ts';
+import type { AgentConfig, HttpsConfig } from '../config/agent-config.ts';
+import { readCertificates } from '../config/sources/certificate-files.ts';
+import { critical, passing, type Result, skipped, warning } from './finding.ts';
+
+const dayMs = 86_400_000;
+const warningDays = 30;
+const replace = 'Replace the file (see `rollcall tls`), then run `rollcall reload`.';
+
+export async function examineCertificates({ tls, https }: AgentConfig): Promise<readonly Result[]> {
+  const results = [
+    ...(tls === null ? [] : await examineFiles(tls, true)),
+    // The CA of HTTPS verifies clients. A public CA may have signed the certificate.
+    ...(https === null ? [] : await examineFiles(https, false)),
+  ];
+  // RPC and HTTPS often use the same files.
+  const distinct = [...new Map(results.map((result) => [result.Message, result])).values()];
+  return distinct.length === 0 ? [skipped('TLS is not configured.')] : distinct;
+}
+
+async function examineFiles(files: HttpsConfig, needsCa: boolean): Promise<Result[]> {
+  const read = await readCertificates(files).catch(messageOf);
+  if (typeof read === 'string') return [critical(`${read}.`, replace)];
+  const [chain, authorities] = [parseAll(read.cert), parseAll(read.ca)];
+  const caName = files.caFile || files.caPath;
+  const issuer = authorities.find((ca) =>
+    chain.some((link) => link.checkIssued(ca) && link.verify(ca.publicKey)),
+  );
+  const [own] = chain;
+  const ca = issuer ?? authorities[0];
+  return [
+    ...(own === undefined ? [] : [validity(files.certFile, own)]),
+    ...(ca === undefined ? [] : [validity(caName, ca)]),
+    ...(needsCa && own && ca && !issuer
+      ? [critical(`${files.certFile} is not signed by ${caName}.`, replace)]
+      : []),
+  ];
+}
+
+function parseAll(pem: string): X509Certificate[] {
+  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return blocks.map((block) => new X509Certificate(block));
+}
+
+function validity(path: string, { validFrom, validTo }: X509Certificate): Result {
+  if (Date.parse(validFrom) > Date.now())
+    return critical(`${path} is not valid before ${validFrom}.`, 'Check the clock of this host.');
+  const days = (Date.parse(validTo) - Date.now()) / dayMs;
+  if (days < 0) return critical(`${path} expired on ${validTo}.`, replace);
+  if (days < warningDays) return warning(`${path} expires on ${validTo}.`, replace);
+  return passing(`${path} is valid for ${Math.floor(days)} days.`);
+}

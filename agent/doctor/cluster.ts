@@ -1,0 +1,102 @@
+/** What only a running agent can examine: its servers, its clock and the keys of all members. */
+import { messageOf } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/ports.ts';
+import type { Rpc } from '../../proto/rpc.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
+import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
+import { leaderClock } from '../server-client/clock-offset.ts';
+import { otherDatacenterReason } from '../server-client/known-servers.ts';
+import { critical, passing, type Result, skipped, warning } from './finding.ts';
+
+export interface RunningAgent {
+  readonly clock: Clock;
+  readonly rpc: Rpc;
+  readonly gossip: GossipMembership;
+  /** Why the last connection to a server, or the last update of the catalog, has failed; '' if it has not. */
+  readonly connectionError: string;
+  readonly syncError: string;
+}
+
+const timeoutMs = 3_000;
+const offsetWarningMs = 1_000;
+const offsetCriticalMs = 30_000;
+
+export async function examineServers({
+  rpc,
+  gossip,
+  connectionError,
+  syncError,
+}: RunningAgent): Promise<Result[]> {
+  const servers = gossip.members().filter((member) => serverAddressFromTags(member) !== null);
+  const failed = joinNames(servers.filter(({ state }) => state === 'failed').map(({ name }) => name));
+  const restart = failed && `Start the failed servers: ${failed}.`;
+  const status = await rpc.call('status', {}, { timeoutMs }).catch(messageOf);
+  if (typeof status === 'string') {
+    const reason = otherDatacenterReason(gossip, gossip.self().tags.dc ?? '') || connectionError || status;
+    const advice = servers.length === 0 ? 'Set retry_join to the address of a server.' : restart;
+    return [critical(`No server responds: ${reason}.`, advice)];
+  }
+  if (!status.leaderName) {
+    const advice =
+      restart || 'Start a majority of the servers. A new cluster needs bootstrap_expect of them.';
+    return [critical('The servers have no leader: nothing is recorded.', advice)];
+  }
+  if (syncError !== '') {
+    const advice = /ACL|denied/.test(syncError)
+      ? 'Set acl.tokens.agent to a token that may write this node and its services.'
+      : '';
+    return [critical(`The last update of the catalog failed: ${syncError}.`, advice)];
+  }
+  const leader = `The leader is ${status.leaderName}`;
+  return [
+    failed === '' ? passing(`${leader}.`) : warning(`${leader}, but not all servers are alive.`, restart),
+  ];
+}
+
+export async function examineClock({ rpc, clock }: RunningAgent): Promise<Result[]> {
+  const startMs = clock.nowMs();
+  const offsetMs = await leaderClock(rpc, clock).offsetMs(timeoutMs);
+  if (offsetMs === null) return [skipped('There is no leader to compare with.')];
+  // The leader may have read its clock at any time during the request.
+  const certainMs = Math.abs(offsetMs) - (clock.nowMs() - startMs) / 2;
+  if (certainMs < offsetWarningMs)
+    return [passing(`The clock differs from the leader's by ${Math.abs(offsetMs).toFixed(0)} ms.`)];
+  const message = `The clock is ${Math.abs(offsetMs / 1_000).toFixed(1)} s ${offsetMs < 0 ? 'behind' : 'ahead of'} the leader's.`;
+  const advice = 'Turn on NTP on both hosts: timedatectl set-ntp true';
+  return [(certainMs < offsetCriticalMs ? warning : critical)(message, advice)];
+}
+
+/** The results never contain a key. A member without any common key is found by `examineNetwork`. */
+export async function examineKeys(
+  { encrypt, bind }: AgentConfig,
+  agent: RunningAgent | null,
+): Promise<Result[]> {
+  if (encrypt === null) {
+    if (/^(127\.|::1$)/.test(bind.host)) return [skipped('Gossip has no key, and listens only on loopback.')];
+    return [
+      warning(
+        'Gossip is not encrypted: any host that reaches its port can join.',
+        'Run `rollcall keygen` and set the key as encrypt on every agent.',
+      ),
+    ];
+  }
+  if (agent === null) return [passing('Gossip is encrypted.')];
+  const { rings, silent, failures } = await agent.gossip.keys('list', '');
+  const normal = ([primary, ...others]: readonly string[] = []) => [primary, ...others.sort()].join();
+  const own = normal(rings[agent.gossip.self().name]);
+  const different = Object.keys(rings).filter((name) => normal(rings[name]) !== own);
+  if (different.length > 0) {
+    return [
+      warning(
+        `The gossip keys of ${joinNames(different)} differ from those of this agent.`,
+        'See `rollcall keyring list`. `rollcall keyring rotate` gives all members one key.',
+      ),
+    ];
+  }
+  const unknown = [...silent, ...Object.keys(failures)];
+  if (unknown.length > 0)
+    return [warning(`No list of keys arrived from ${joinNames(unknown)}.`, 'See `rollcall keyring list`.')];
+  return [passing('All alive members have the same gossip keys.')];
+}

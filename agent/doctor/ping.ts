@@ -1,0 +1,109 @@
+/** Gossip pings from sockets of their own. They change no member list, and Serf and Consul also answer them. */
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { connect, isIPv6, type Socket } from 'node:net';
+import { nonceBytes, type Seal } from '../../proto/gossip/encryption.ts';
+import { encodeMessage } from '../../proto/gossip/memberlist-codec.ts';
+import { memberlistStructs } from '../../proto/gossip/messages.ts';
+import { type DecryptOptions, decodePacket, encodePacket } from '../../proto/gossip/packet.ts';
+import { encodeStream, StreamDecoder } from '../../proto/gossip/stream.ts';
+import type { Endpoint } from '../../proto/ports.ts';
+import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
+import { codeOf } from './finding.ts';
+
+export interface PingOptions extends DecryptOptions {
+  /** The address that gossip binds; a firewall may accept only this one. */
+  readonly localHost: string;
+}
+
+export type TcpResult =
+  | 'ok'
+  | 'refused'
+  | 'unreachable'
+  | 'wrong-key'
+  | 'no-keys'
+  | 'not-encrypted'
+  | 'no-ack';
+
+const timeoutMs = 3_000;
+/** A single lost packet is no finding. */
+const resendMs = 500;
+/** A ping without a name is for any member at the address. */
+const ping = { ...memberlistStructs.ping.zero, seqNo: 1 };
+
+/** Whether an ack arrives. The packet is padded to about `bytes`. */
+export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Promise<boolean> {
+  const encode = (sourceNode: string) =>
+    encodePacket([encodeMessage({ ...ping, sourceNode })], {
+      label: options.label,
+      crc: false,
+      compress: false,
+      seal: sealOf(options),
+    });
+  const packet = encode('-'.repeat(Math.max(0, bytes - encode('-').length)));
+  const socket = udpSocketFor(to.host);
+  const timers: NodeJS.Timeout[] = [];
+  try {
+    return await new Promise((resolve, reject) => {
+      const send = () => socket.send(packet, to.port, to.host, () => {});
+      socket.on('error', reject).on('message', (reply) => {
+        if (decodePacket(reply, options).messages.some(({ type }) => type === 'ackResp')) resolve(true);
+      });
+      socket.bind(0, sourceOf(to, options), () => {
+        timers.push(setInterval(send, resendMs), setTimeout(resolve, timeoutMs, false));
+        send();
+      });
+    });
+  } finally {
+    for (const timer of timers) clearTimeout(timer);
+    socket.close();
+  }
+}
+
+/** Unlike UDP, TCP gets a response to a wrong key. */
+export function pingTcp(to: Endpoint, options: PingOptions): Promise<TcpResult> {
+  return connectTcp(to, async (socket) => {
+    socket.write(
+      encodeStream(ping, { sender: 'client', label: options.label, compress: false, seal: sealOf(options) }),
+    );
+    const decoder = new StreamDecoder('server', options);
+    for await (const chunk of socket) {
+      const progress = decoder.push(chunk);
+      if (progress.state === 'incomplete') continue;
+      if (progress.state === 'complete') return progress.message.type === 'ackResp' ? 'ok' : 'wrong-key';
+      // The response of an HTTP server is not encrypted either.
+      if (String(chunk).startsWith('HTTP/')) break;
+      const { reason } = progress;
+      return reason === 'wrong-key' || reason === 'no-keys' || reason === 'not-encrypted' ? reason : 'no-ack';
+    }
+    return 'no-ack';
+  });
+}
+
+/** Without `exchange`, only tests that the port accepts a connection. */
+export async function connectTcp(
+  to: Endpoint,
+  exchange: (socket: Socket) => Promise<TcpResult> = async () => 'ok',
+): Promise<TcpResult> {
+  const socket = connect(to).on('error', () => {});
+  const timer = setTimeout(() => socket.destroy(new Error('timeout')), timeoutMs);
+  try {
+    await once(socket, 'connect');
+    return await exchange(socket).catch(() => 'no-ack' as const);
+  } catch (error) {
+    if (codeOf(error) === 'EMFILE') throw error;
+    return codeOf(error) === 'ECONNREFUSED' ? 'refused' : 'unreachable';
+  } finally {
+    clearTimeout(timer);
+    socket.destroy();
+  }
+}
+
+function sourceOf({ host }: Endpoint, { localHost }: PingOptions): string {
+  if (isIPv6(host) === isIPv6(localHost)) return localHost;
+  return isIPv6(host) ? '::' : '0.0.0.0';
+}
+
+function sealOf({ keys: [key] }: DecryptOptions): Seal | null {
+  return key === undefined ? null : { key, nonce: randomBytes(nonceBytes) };
+}

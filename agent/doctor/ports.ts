@@ -1,0 +1,54 @@
+/** Whether an agent could open its ports. */
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer, isIPv6 } from 'node:net';
+import type { Endpoint } from '../../proto/ports.ts';
+import { formatAddress } from '../../proto/text/address.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { lockOwner } from '../host/folder-lock.ts';
+import { listenAdvice } from '../startup-errors.ts';
+import { codeOf, critical, orPassing, type Result, skipped } from './finding.ts';
+
+export async function examinePorts(config: AgentConfig): Promise<readonly Result[]> {
+  const { ports, bind, dataDir } = config;
+  if (dataDir !== null && (await lockOwner(dataDir)) !== null) {
+    return [
+      skipped('An agent with this data_dir is running. `rollcall doctor` without options examines it.'),
+    ];
+  }
+  const listeners = [
+    ['serf_lan', bind.port, [bind.host], ['TCP', 'UDP']],
+    ['server', config.server ? ports.server : -1, [bind.host], ['TCP']],
+    ['http', ports.http, config.clientHosts, ['TCP']],
+    ['https', ports.https, config.httpsHosts, ['TCP']],
+    ['read_only', ports.readOnly, config.readOnlyHosts, ['TCP']],
+    ['dns', ports.dns, config.dnsHosts, ['TCP', 'UDP']],
+  ] as const;
+  const used = listeners.filter(([, port]) => port !== -1);
+  const problems: Result[] = [];
+  for (const [key, port, hosts, protocols] of used) {
+    for (const host of hosts) {
+      for (const protocol of protocols) problems.push(...(await tryListen(key, protocol, { host, port })));
+    }
+  }
+  return orPassing(problems, `The ports ${used.map(([, port]) => port).join(', ')} are free.`);
+}
+
+async function tryListen(key: string, protocol: 'TCP' | 'UDP', at: Endpoint): Promise<Result[]> {
+  const listener =
+    protocol === 'TCP'
+      ? createServer((socket) => socket.destroy()).listen(at)
+      : createSocket(isIPv6(at.host) ? 'udp6' : 'udp4').bind(at.port, at.host);
+  try {
+    await once(listener, 'listening');
+    return [];
+  } catch (error) {
+    const code = codeOf(error);
+    const message = `Cannot listen on ${protocol} ${formatAddress(at)} (ports.${key}): ${listenAdvice[code] ?? code}.`;
+    return [
+      critical(message, code === 'EADDRINUSE' ? `Find the program: ss -lntup sport = :${at.port}` : ''),
+    ];
+  } finally {
+    listener.close();
+  }
+}

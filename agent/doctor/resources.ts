@@ -1,0 +1,76 @@
+/** Flush time and free space of the data directory, and file descriptors. */
+import { randomUUID } from 'node:crypto';
+import { readdirSync } from 'node:fs';
+import { open, rm, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import { openFilesMax } from '../../proto/open-files.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { codeOf, critical, orPassing, passing, type Result, skipped, warning } from './finding.ts';
+import { existingFolder } from './rights.ts';
+
+const flushes = 5;
+/** Every Raft commit waits for a flush. */
+const flushWarningMs = 50;
+const flushCriticalMs = 500;
+const freeMiBMin = 256;
+
+export async function examineDisk({ dataDir, server }: AgentConfig): Promise<readonly Result[]> {
+  if (dataDir === null) return [skipped('This agent stores nothing on disk.')];
+  const folder = await existingFolder(dataDir);
+  const flushMs = await medianFlushMs(folder).catch(codeOf);
+  if (typeof flushMs === 'string')
+    return [critical(`A test write in ${folder} failed (${flushMs}).`, 'Check free space and permissions.')];
+  const { bavail, bsize } = await statfs(folder);
+  const freeMiB = Math.floor((bavail * bsize) / 2 ** 20);
+  const problems: Result[] = [];
+  if (freeMiB < freeMiBMin)
+    problems.push(
+      warning(`Only ${freeMiB} MiB are free in ${folder}.`, 'Free some space, or move data_dir.'),
+    );
+  if (flushMs >= (server ? flushWarningMs : flushCriticalMs)) {
+    const level = server && flushMs >= flushCriticalMs ? critical : warning;
+    problems.push(
+      level(
+        `A flush in ${folder} takes ${flushMs.toFixed(0)} ms, which delays every event.`,
+        'Move data_dir to a local SSD with little other load.',
+      ),
+    );
+  }
+  return orPassing(
+    problems,
+    `A flush takes ${flushMs.toFixed(1)} ms. ${(freeMiB / 1_024).toFixed(1)} GiB are free.`,
+  );
+}
+
+async function medianFlushMs(folder: string): Promise<number> {
+  const path = join(folder, `.doctor-${randomUUID()}`);
+  const file = await open(path, 'wx', 0o600);
+  try {
+    const times: number[] = [];
+    while (times.length < flushes) {
+      await file.write(Buffer.alloc(4_096, 1));
+      const startMs = performance.now();
+      await file.datasync();
+      times.push(performance.now() - startMs);
+    }
+    return times.sort((a, b) => a - b)[Math.floor(flushes / 2)]!;
+  } finally {
+    await file.close();
+    await rm(path);
+  }
+}
+
+export async function examineDescriptors({ server }: AgentConfig): Promise<Result[]> {
+  if (process.platform !== 'linux') return [skipped('The limit is known only on Linux.')];
+  const [used, limit] = [readdirSync('/proc/self/fd').length, openFilesMax()];
+  const message = `${used} of ${limit} file descriptors are in use.`;
+  const advice = 'Raise the limit: LimitNOFILE=65536 in the systemd unit, or ulimit -n.';
+  if (used > limit * 0.8) return [critical(message, advice)];
+  // A server has a connection for each of its client agents.
+  const limitMin = server ? 4_096 : 1_024;
+  return [
+    limit < limitMin
+      ? warning(`${message} The limit should be at least ${limitMin}.`, advice)
+      : passing(message),
+  ];
+}
