@@ -19,6 +19,8 @@ const longRounds = [
   'raft-cases',
   'snapshot',
   'stalled-agent',
+  'terminal/doctor',
+  'terminal/tmux',
   'transitions',
   'user-events',
   'web-page',

@@ -11,7 +11,6 @@
 import type { CheckTypes } from '../checks/types/check-type.ts';
 import { type CheckTypePorts, checkTypes } from '../checks/types/index.ts';
 import { messageOf } from '../proto/errors.ts';
-import { lazyImport } from '../proto/lazy-import.ts';
 import type { Clock, Disk, Random } from '../proto/ports.ts';
 import type { Rpc } from '../proto/rpc.ts';
 import type { DataFolder } from '../proto/store/data-dir.ts';
@@ -26,6 +25,7 @@ import { AutoReload } from './config/auto-reload.ts';
 import { applyReloadable, type ConfigDifference, compareSettings } from './config/config-diff.ts';
 import { Reloader } from './config/reloader.ts';
 import type { startDns } from './dns/server.ts';
+import { diagnoseAgent } from './doctor/diagnose-agent.ts';
 import { GossipEvents } from './gossip-events/gossip-events.ts';
 import { GossipNotifications } from './gossip-events/notifications.ts';
 import { StallReporter } from './gossip-events/stall-reporter.ts';
@@ -59,8 +59,6 @@ import { agentIdentity } from './sync/agent-identity.ts';
 import { AntiEntropy } from './sync/anti-entropy.ts';
 import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
-
-const loadDoctor = lazyImport(() => import('./doctor/diagnose.ts'));
 
 /** The host as the agent uses it. */
 export interface AgentHost {
@@ -300,12 +298,12 @@ async function startParts(
           ...{ clock, rpc, config: config.acl, node: nodeName, isServer: server !== null },
           tokens: () => agentTokens.current(),
         });
-  const diagnose = sharePending(async () => {
+  const diagnose = sharePending(() => {
     const errors = {
       connectionError: pool?.status().lastFailure ?? '',
       syncError: sync.status().lastFailure,
     };
-    return (await loadDoctor()).diagnose(current, { clock, rpc, gossip, ...errors });
+    return diagnoseAgent(current, { clock, rpc, gossip, ...errors });
   });
   await startHttpServers(options, running, {
     acl,

@@ -62,8 +62,7 @@ export function variable({ env }: Io, name: string): string {
   return env[`ROLLCALL_${name}`] || env[`CONSUL_${name}`] || '';
 }
 
-/** `signal` cancels all requests. */
-export function apiOf(options: AgentOptions, io: Io, signal?: AbortSignal): Api {
+export function apiOf(options: AgentOptions, io: Io): Api {
   const tls = {
     caFile: options.caFile ?? variable(io, 'CACERT'),
     certFile: options.clientCert ?? variable(io, 'CLIENT_CERT'),
@@ -75,7 +74,7 @@ export function apiOf(options: AgentOptions, io: Io, signal?: AbortSignal): Api 
   const usesTls = !['', ...falseWords].includes(variable(io, 'HTTP_SSL').toLowerCase());
   return new Api(usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address, {
     tls,
-    signal,
+    signal: io.signal,
     progress: io.progress,
     token: tokenOf(options, io),
   });

@@ -163,8 +163,9 @@ export function pathSegment(text: string): string {
   return encodeURIComponent(text);
 }
 
+/** Also accepts the address of the web page. */
 function baseUrl(address: string): string {
-  const [, scheme = 'http', plain = ''] = /^(?:(https?):\/\/)?(.*?)\/*$/i.exec(address) ?? [];
+  const [, scheme = 'http', plain = ''] = /^(?:(https?):\/\/)?(.*?)(?:\/ui\b.*|\/*)$/i.exec(address) ?? [];
   const isTls = scheme.toLowerCase() === 'https';
   try {
     const { host, port } = parseAddress(plain, isTls ? defaultTlsPort : defaultPort);
@@ -190,7 +191,6 @@ const reasons: Readonly<Record<string, string>> = {
   ECONNRESET: 'connection reset',
   UND_ERR_CONNECT_TIMEOUT: 'connection timed out',
   UND_ERR_HEADERS_TIMEOUT: 'the response timed out',
-  UND_ERR_SOCKET: 'the connection was lost',
 };
 
 function problemOf(error: unknown, isTls: boolean): { readonly reason: string; readonly advice: string } {
@@ -201,6 +201,18 @@ function problemOf(error: unknown, isTls: boolean): { readonly reason: string; r
   } = error as { code?: string; errors?: readonly unknown[]; cause?: unknown };
   const problem = isTls ? tlsProblem(code, messageOf(error)) : null;
   if (problem !== null) return problem;
+  if (messageOf(error).includes('HTTP/1.1 protocol')) {
+    return {
+      reason: 'the response is not HTTP',
+      advice: `use the port of ports.http, ${defaultPort} by default`,
+    };
+  }
+  if (code === 'UND_ERR_SOCKET') {
+    return {
+      reason: 'the connection was lost',
+      advice: 'check that the agent runs and that this is its HTTP port; a port with TLS needs https://',
+    };
+  }
   // The error of a host name with several addresses has a list of errors; `fetch` has a cause.
   const inner = errors?.[0] ?? cause;
   if (reasons[code] === undefined && inner !== undefined) return problemOf(inner, isTls);

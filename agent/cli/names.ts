@@ -1,20 +1,58 @@
-/** Names that people type. A misspelled one is an error with a suggestion. */
+/** Names that people type. A misspelled one is an error with a suggestion, and the name of a service stands for its checks. */
 import { suggest } from '../../proto/text/suggest.ts';
 import type { Api } from './http-api.ts';
-import { Exit, exitFailed, stripControlChars } from './terminal.ts';
+import { Exit, exitFailed, type Io, stripControlChars } from './terminal.ts';
+
+export const nodesHidden =
+  'Access control hides all nodes: set --token or ROLLCALL_HTTP_TOKEN to a token with node:read.';
+
+export interface CheckNames {
+  readonly Node: string;
+  readonly CheckID: string;
+  readonly Status?: string;
+  readonly Name?: string;
+  readonly ServiceID?: string;
+  readonly ServiceName?: string;
+}
 
 /** Throws `Exit` if there is no such node. Members are used while no server responds. Without any names, every node is accepted. */
 export async function requireNode(api: Api, name: string): Promise<void> {
+  const members = await memberNames(api);
+  if (members?.includes(name)) return;
   const known =
-    (await list<{ Node: string }>(api, '/v1/catalog/nodes'))?.map(({ Node }) => Node) ??
-    (await list<{ Name: string }>(api, '/v1/agent/members'))?.map(({ Name }) => Name);
-  if (known !== undefined && !known.includes(name)) throw unknownName('node', name, known);
+    (await list<{ Node: string }>(api, '/v1/catalog/nodes?stale'))?.map(({ Node }) => Node) ?? members ?? [];
+  if (known.length > 0 && !known.includes(name)) throw unknownName('node', name, known);
+}
+
+/** Call it for an empty result, which must not look like a healthy cluster. An agent always knows itself as a member. */
+export async function warnIfHidden(api: Api, io: Io): Promise<void> {
+  if ((await memberNames(api))?.length === 0) await io.printError(`rollcall: ${nodesHidden}\n`);
+}
+
+export async function memberNames(api: Api): Promise<string[] | undefined> {
+  return (await list<{ Name: string }>(api, '/v1/agent/members'))?.map(({ Name }) => Name);
+}
+
+/** Empty if the catalog cannot be read. */
+export async function catalogChecks(api: Api): Promise<readonly CheckNames[]> {
+  return (await list<CheckNames>(api, '/v1/health/state/any?stale')) ?? [];
+}
+
+export function namesOf({ CheckID, ServiceID = '', ServiceName = '' }: CheckNames): string[] {
+  return [CheckID, ServiceID, ServiceName].filter((name) => name !== '');
+}
+
+/** The checks with this id; without any, those of the service with this id or name. */
+export function checksNamed<Check extends CheckNames>(checks: readonly Check[], name: string): Check[] {
+  const exact = checks.filter(({ CheckID }) => CheckID === name);
+  return exact.length > 0 ? exact : checks.filter((check) => namesOf(check).includes(name));
 }
 
 /** Undefined if the agent cannot answer, or may not: a suggestion is not worth another error. */
 export async function list<Item>(api: Api, path: string): Promise<readonly Item[] | undefined> {
   try {
-    return await api.json<readonly Item[]>(path);
+    // Consul's API has lists, maps by id, and null for an empty list.
+    return Object.values((await api.json<Record<string, Item> | null>(path)) ?? {});
   } catch (error) {
     if (error instanceof Exit) return undefined;
     throw error;

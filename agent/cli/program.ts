@@ -1,9 +1,11 @@
 /** Parses `rollcall COMMAND …` and loads only the file of that command, so that short commands start fast. */
+
 import { Command, CommanderError } from 'commander';
 import { isExpected } from '../../proto/errors.ts';
 import { suggest } from '../../proto/text/suggest.ts';
 import { programVersion } from '../../proto/version.ts';
 import type { CommandModule } from './common-options.ts';
+import { adviceFor } from './output/advice.ts';
 import { Exit, exitFailed, exitUsage, type Io, OutputClosedError } from './terminal.ts';
 
 const commands: Readonly<Record<string, readonly [summary: string, load: () => Promise<CommandModule>]>> = {
@@ -29,7 +31,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   'force-leave': ['Change a failed member to the state "left".', () => import('./commands/force-leave.ts')],
   reload: ['Reload the configuration of an agent.', () => import('./commands/reload.ts')],
   maint: ['Control maintenance mode of a node or service.', () => import('./commands/maint.ts')],
-  ack: ['Take care of a failure, so that it is not notified again.', () => import('./commands/ack.ts')],
+  ack: ['Acknowledge a failure, so that it is not notified again.', () => import('./commands/ack.ts')],
   silence: ['Stop notifications for some time.', () => import('./commands/silence.ts')],
   acl: ['Manage tokens and policies.', () => import('./commands/acl.ts')],
   operator: ['Manage Raft servers and recover from quorum loss.', () => import('./commands/operator.ts')],
@@ -109,6 +111,8 @@ async function exitCodeOf(error: unknown, io: Io): Promise<number> {
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : exitUsage;
   if (error instanceof Exit) {
     if (error.message !== '') await io.printError(`rollcall: ${error.message}\n`);
+    const advice = adviceFor(error.message);
+    if (advice !== '') await io.printError(`${advice}\n`);
     return error.code;
   }
   // Every other error is a bug: the stack trace belongs into the report.

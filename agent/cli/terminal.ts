@@ -5,6 +5,8 @@ export interface Io {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Of standard output, now. */
   readonly display: Display;
+  /** Cancels the requests of the command. */
+  readonly signal?: AbortSignal;
   /** Writes to standard output and resolves when the text is written. Rejects with `OutputClosedError`. */
   print(text: string): Promise<void>;
   /** Writes to standard error. */

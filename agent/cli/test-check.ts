@@ -7,6 +7,7 @@ import type { Clock } from '../../proto/ports.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
 import { checkResultLines } from './output/format-check-result.ts';
+import { plainDisplay } from './terminal.ts';
 
 export interface TestRun {
   /** From 1. */
@@ -52,11 +53,11 @@ export async function* testCheck(
 }
 
 /** Ends with a newline. */
-export function formatTestRun(run: TestRun, definition: CheckDefinition): string {
+export function formatTestRun(run: TestRun, definition: CheckDefinition, display = plainDisplay): string {
   const { result, from, to, durationMs } = run;
   const { status, output, metrics = [], details = {} } = result;
   const lines = [
-    ...checkResultLines(`Run ${run.run}`, { status, output, metrics, details, durationMs }),
+    ...checkResultLines(`Run ${run.run}`, { status, output, metrics, details, durationMs }, display),
     from === to
       ? `  The status stays ${to}${reason(run, definition)}. No event.`
       : `  The status changes from ${from} to ${to}. Event: check.changed ${definition.id}.`,

@@ -1,11 +1,14 @@
 /** `--watch`: shows the output of a command again and again. */
 
 import { setTimeout as pause } from 'node:timers/promises';
+import { stripVTControlCharacters } from 'node:util';
 import type { Command } from 'commander';
 import { messageOf } from '../../proto/errors.ts';
 import { durationMs, type SharedOptions } from './common-options.ts';
+import { staleSince } from './output/age.ts';
 import { withoutProgress } from './output/progress.ts';
 import { openScreen } from './output/screen.ts';
+import { wrap } from './output/width.ts';
 import { Exit, type Io, isTerminal } from './terminal.ts';
 
 export interface WatchOptions {
@@ -14,6 +17,8 @@ export interface WatchOptions {
 }
 
 const watchMs = 2_000;
+/** A request to a frozen agent fails only after 30 s. */
+const lateMs = 4_000;
 
 export function withWatch(command: Command): Command {
   return command.option('-w, --watch [time]', 'show it again every 2s, or after this time', durationMs);
@@ -32,14 +37,24 @@ export async function watch(
   const intervalMs = options.watch === true ? watchMs : options.watch;
   const signal = io.stopSignal();
   const screen = isTerminal(io.display) && options.format !== 'json' ? await openScreen(io) : null;
-  let last = '';
+  let last = { text: '', atMs: 0 };
+  const drawStale = async (problem: string) => {
+    const banner = last.atMs === 0 ? problem : `${staleSince(last.atMs)}: ${problem}`;
+    await screen?.draw(
+      `${wrap(banner, io.display.columns).join('\n')}\n\n${stripVTControlCharacters(last.text)}`,
+    );
+  };
   try {
     while (!signal.aborted) {
-      const { text, problem } = await capture(io, show);
-      if (problem === '') last = text;
-      if (screen !== null) await screen.draw(problem === '' ? text : `${problem}\n\n${last}`);
-      else if (problem === '') await io.print(text);
-      else await io.printError(`rollcall: ${problem}\n`);
+      const late = setInterval(() => drawStale('waiting for a response').catch(() => {}), lateMs);
+      const { text, problem } = await capture(io, show, signal, screen !== null).finally(() =>
+        clearInterval(late),
+      );
+      if (signal.aborted) break;
+      if (problem === '') {
+        last = { text, atMs: Date.now() };
+        await (screen?.draw(text) ?? io.print(text));
+      } else await (screen === null ? io.printError(`rollcall: ${problem}\n`) : drawStale(problem));
       await pause(intervalMs, undefined, { signal }).catch(() => {});
     }
   } finally {
@@ -50,15 +65,19 @@ export async function watch(
 async function capture(
   io: Io,
   show: (io: Io) => Promise<void>,
+  signal: AbortSignal,
+  withWarnings: boolean,
 ): Promise<{ readonly text: string; readonly problem: string }> {
   let text = '';
+  const record = async (part: string) => {
+    text += part;
+  };
   const recorder: Io = {
     env: io.env,
     display: io.display,
-    print: async (part) => {
-      text += part;
-    },
-    printError: io.printError,
+    signal,
+    print: record,
+    printError: withWarnings ? record : (part) => io.printError(part),
     progress: withoutProgress,
     stopSignal: io.stopSignal,
   };

@@ -71,8 +71,6 @@ export function pingTcp(to: Endpoint, options: PingOptions): Promise<TcpResult> 
       const progress = decoder.push(chunk);
       if (progress.state === 'incomplete') continue;
       if (progress.state === 'complete') return progress.message.type === 'ackResp' ? 'ok' : 'wrong-key';
-      // The response of an HTTP server is not encrypted either.
-      if (String(chunk).startsWith('HTTP/')) break;
       const { reason } = progress;
       return reason === 'wrong-key' || reason === 'no-keys' || reason === 'not-encrypted' ? reason : 'no-ack';
     }

@@ -16,6 +16,7 @@ import { type DecryptOptions, decodeCompressed, encodeCompressed } from './packe
 import { BodyReader, type StreamLimits, streamLimits } from './stream-body.ts';
 
 const sealHeaderBytes = 5;
+const messageTypes: ReadonlySet<number> = new Set(Object.values(messageType));
 
 export type StreamSide = 'client' | 'server';
 
@@ -60,6 +61,7 @@ const incomplete: StreamProgress = { state: 'incomplete' };
 
 /** Call `push` with each chunk while the state is `incomplete`. Later chunks are ignored. */
 export class StreamDecoder {
+  readonly #sender: StreamSide;
   readonly #options: DecryptOptions;
   readonly #limits: StreamLimits;
   /** The first `#length` bytes were received. Its size never depends on lengths in the message. */
@@ -73,6 +75,7 @@ export class StreamDecoder {
 
   /** `sender` is the other side. */
   constructor(sender: StreamSide, options: DecryptOptions, limits: StreamLimits = streamLimits) {
+    this.#sender = sender;
     this.#options = options;
     this.#limits = limits;
     this.#body = new BodyReader(limits);
@@ -121,6 +124,8 @@ export class StreamDecoder {
       if (keys.length === 0) throw new DecodeError('no-keys');
       return this.#readSealed(framed);
     }
+    // The response of another protocol, such as HTTP, says nothing about keys.
+    if (this.#sender === 'server' && !messageTypes.has(framed[0]!)) throw new DecodeError('unknown-type');
     if (keys.length > 0) throw new DecodeError('not-encrypted');
     if (framed[0] === messageType.compress) return this.#readCompressed(framed);
     const message = this.#body.read(framed);

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { formatTable } from '../output/table.ts';
+import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 import { type Policy, printPolicy } from './print.ts';
 
@@ -48,7 +48,7 @@ export function addPolicyCommands(policies: Command, io: Io): void {
     const found = await apiOf(options, io).json<Policy[]>('/v1/acl/policies');
     if (options.format === 'json') return printJson(io, found);
     const rows = found.map(({ ID, Name, Description }) => [Name, ID, Description]);
-    await io.print(formatTable(['Name', 'ID', 'Description'], rows));
+    await printTable(io, ['Name', 'ID', 'Description'], rows);
   });
   withSelection(add('read', 'Show a policy and its rules.')).action(async (options: PolicyOptions) => {
     await printPolicy(await find(apiOf(options, io), options), options, io);

@@ -23,7 +23,7 @@ export function command(io: Io): Command {
       const runs: RunResponse[] = [];
       for await (const run of runAll(api, id)) {
         runs.push(run);
-        if (options.format === 'table') await io.print(formatRun(run));
+        if (options.format === 'table') await io.print(formatRun(run, io));
       }
       if (options.format === 'json') await printJson(io, runs.length === 1 ? runs[0] : runs);
       if (runs.some(({ Result }) => Result !== 'passing')) throw new Exit(exitFailed);
@@ -49,7 +49,7 @@ async function* runAll(api: Api, name: string): AsyncGenerator<RunResponse> {
 
 /** TTL checks cannot be run. Throws `unknownCheck` if there is nothing better to say. */
 async function checksOfService(api: Api, name: string, unknownCheck: HttpError): Promise<string[]> {
-  const checks = Object.values((await list<ApiCheck>(api, '/v1/agent/checks')) ?? {});
+  const checks = (await list<ApiCheck>(api, '/v1/agent/checks')) ?? [];
   if (checks.length === 0) throw unknownCheck;
   const own = checks.filter(({ ServiceID, ServiceName }) => [ServiceID, ServiceName].includes(name));
   const found = own.filter(({ Type }) => Type !== 'ttl').map(({ CheckID }) => CheckID);
@@ -59,14 +59,18 @@ async function checksOfService(api: Api, name: string, unknownCheck: HttpError):
   throw unknownName('check or service', name, new Set(known.filter((each) => each !== '')));
 }
 
-function formatRun(run: RunResponse): string {
-  const lines = checkResultLines(stripControlChars(run.CheckID), {
-    status: run.Result,
-    output: run.Output,
-    metrics: run.Metrics.map(({ Name, Value, Unit }) => ({ name: Name, value: Value, unit: Unit })),
-    details: run.Details,
-    durationMs: run.DurationMs,
-  });
+function formatRun(run: RunResponse, { display }: Io): string {
+  const lines = checkResultLines(
+    stripControlChars(run.CheckID),
+    {
+      status: run.Result,
+      output: run.Output,
+      metrics: run.Metrics.map(({ Name, Value, Unit }) => ({ name: Name, value: Value, unit: Unit })),
+      details: run.Details,
+      durationMs: run.DurationMs,
+    },
+    display,
+  );
   const { From, RollcallStatus } = run;
   const change = From === RollcallStatus ? `stays ${From}` : `changes from ${From} to ${RollcallStatus}`;
   return `${[...lines, `  The status ${change}.`].join('\n')}\n`;

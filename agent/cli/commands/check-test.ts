@@ -52,10 +52,14 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
   let last: TestRun | undefined;
   try {
     const host = { clock: ports.clock, kinds, outputBytesMax };
-    for await (const run of testCheck(definition, options.repeat, host)) {
-      last = run;
-      await io.print(options.format === 'json' ? `${JSON.stringify(run)}\n` : formatTestRun(run, definition));
-    }
+    await io.progress(`Running ${definition.id}`, async () => {
+      for await (const run of testCheck(definition, options.repeat, host)) {
+        last = run;
+        await io.print(
+          options.format === 'json' ? `${JSON.stringify(run)}\n` : formatTestRun(run, definition, io.display),
+        );
+      }
+    });
   } finally {
     // Also kills processes that a script has left behind.
     await ports.sandbox.stop();
@@ -63,10 +67,24 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
   if (last?.result.status !== 'passing') throw new Exit(exitFailed);
 }
 
-/** The check with this id, or the only check if `id` is ''. */
+function onlyCheck(service: string, checks: readonly CheckDefinition[]): CheckDefinition | undefined {
+  if (checks.length <= 1) return checks[0];
+  throw new Exit(
+    exitFailed,
+    `the service ${service} has several checks: choose one of ${checks.map(({ id }) => id).join(', ')}`,
+  );
+}
+
+/** The check with this id or of this service, or the only check if `id` is ''. */
 function findCheck(loaded: LoadResult, id: string): CheckDefinition {
   const checks = allChecks(loaded.definitions);
-  const chosen = id === '' && checks.length === 1 ? checks[0] : checks.find((check) => check.id === id);
+  const ofService = loaded.definitions.services
+    .filter((service) => [service.id, service.name].includes(id))
+    .flatMap((service) => service.checks);
+  const chosen =
+    id === '' && checks.length === 1
+      ? checks[0]
+      : (checks.find((check) => check.id === id) ?? onlyCheck(id, ofService));
   if (chosen === undefined) {
     const ids = checks.map((check) => check.id);
     if (ids.length === 0) throw new Exit(exitFailed, 'no valid check found');

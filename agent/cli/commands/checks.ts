@@ -1,12 +1,14 @@
 /** `rollcall checks`: the checks of the catalog, or with `--local` those of one agent. */
+
 import { Command, Option } from 'commander';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { shapeLocalCheck } from '../../http/consul/json-shapes.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { requireNode, unknownName } from '../names.ts';
+import { requireNode, unknownName, warnIfHidden } from '../names.ts';
 import { timeOrAge } from '../output/age.ts';
 import { firstLine, printTable } from '../output/table.ts';
+import { wrap } from '../output/width.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
@@ -17,6 +19,7 @@ export type ApiCheck = Omit<LocalCheck, AddedKeys> & Partial<Pick<LocalCheck, Ad
 
 interface Options extends SharedOptions, WatchOptions {
   readonly local?: boolean;
+  readonly stale?: boolean;
   readonly node?: string;
   readonly status?: string;
 }
@@ -31,6 +34,7 @@ export function command(io: Io): Command {
       'only checks of this node or service, or with this id or name; shows the whole output',
     )
     .option('--local', 'only checks of this agent, with their latest output')
+    .option('--stale', 'read from any server, also without a leader')
     .option('--node <name>', 'only checks of this node')
     .addOption(new Option('--status <status>', 'only checks with this status').choices(order))
     .action((name: string | undefined, options: Options) =>
@@ -41,6 +45,7 @@ export function command(io: Io): Command {
 async function show(name: string | undefined, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
   const all = await read(options, api);
+  if (all.length === 0) await warnIfHidden(api, io);
   if (options.node !== undefined && all.every(({ Node }) => Node !== options.node)) {
     await requireNode(api, options.node);
   }
@@ -71,7 +76,10 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
 async function printOutput(check: ApiCheck, io: Io): Promise<void> {
   const text = textOf(check).trimEnd();
   if (text === '') return;
-  const lines = text.split('\n').map((line) => `  | ${stripControlChars(line)}\n`);
+  const lines = text
+    .split(/\r?\n/)
+    .flatMap((line) => wrap(stripControlChars(line), io.display.columns - 4))
+    .map((line) => `  | ${line}\n`);
   await io.print(`\n${stripControlChars(`${check.Node}/${check.CheckID}`)}\n${lines.join('')}`);
 }
 
@@ -85,7 +93,7 @@ function namesOf({ Node, ServiceID, ServiceName, CheckID, Name }: ApiCheck): str
 
 async function read(options: Options, api: Api): Promise<ApiCheck[]> {
   if (options.local) return Object.values(await api.json<Record<string, ApiCheck>>('/v1/agent/checks'));
-  return api.json<ApiCheck[]>('/v1/health/state/any');
+  return api.json<ApiCheck[]>('/v1/health/state/any', options.stale ? { stale: '' } : {});
 }
 
 export function byWorst(a: ApiCheck, b: ApiCheck): number {

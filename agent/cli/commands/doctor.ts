@@ -1,10 +1,12 @@
 /** `rollcall doctor`: prints the findings of a running agent, or examines this host for a configuration. */
+
 import { Command } from 'commander';
 import { loadConfigInChild } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { critical, type Diagnosis, type Finding, warning } from '../../doctor/finding.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HttpError, parseJson } from '../http-api.ts';
+import { adviceFor } from '../output/advice.ts';
 import { paintStatus } from '../output/colors.ts';
 import { wrap } from '../output/width.ts';
 import { type Display, Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
@@ -38,11 +40,11 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
     if (!(error instanceof Exit) || error.code !== exitFailed) throw error;
     const local =
       'To examine this host without the agent, pass the options of the agent: rollcall doctor --config PATH --data-dir PATH';
-    const recovery =
-      error instanceof HttpError && /ACL|denied/.test(error.message)
-        ? 'The token of acl.tokens.agent_recovery also works without servers. '
-        : '';
-    return { Node: '', Findings: [{ Subject: 'agent', ...critical(error.message, recovery + local) }] };
+    // An agent needs a server to verify any other token.
+    const recovery = `Use the token of acl.tokens.agent_recovery. ${local}`;
+    const status = error instanceof HttpError ? error.status : 0;
+    const advice = status === 403 ? adviceFor(error.message) || recovery : status >= 500 ? recovery : local;
+    return { Node: '', Findings: [{ Subject: 'agent', ...critical(error.message, advice) }] };
   }
 }
 

@@ -15,7 +15,7 @@ import {
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
 import type { Api } from '../http-api.ts';
-import { requireNode } from '../names.ts';
+import { catalogChecks, checksNamed, namesOf, requireNode, unknownName, warnIfHidden } from '../names.ts';
 import { formatRecord } from '../output/format-event.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 
@@ -59,7 +59,11 @@ export function command(io: Io): Command {
     .option('--kind <kind>', 'only events of this kind, such as node.failed or node.*; repeatable', collect)
     .option('--node <name>', 'only events of this node; repeatable', collect)
     .option('--service <id>', 'only events of this service; repeatable', collect)
-    .option('--check <id>', 'only events of this check; repeatable', collect)
+    .option(
+      '--check <id>',
+      'only events of this check, or of the checks of this service; repeatable',
+      collect,
+    )
     .option('--status <status>', 'only changes to this status; repeatable', collect)
     .option('--tag <tag>', 'only events of services with this tag; repeatable', collect)
     .option('--label <name=value>', 'only events of checks with this label; repeatable', collect)
@@ -82,12 +86,13 @@ export function command(io: Io): Command {
     .action((options: Options) => showEvents(options, io));
 }
 
-async function showEvents(options: Options, io: Io): Promise<void> {
+async function showEvents(given: Options, io: Io): Promise<void> {
+  const api = apiOf(given, io);
+  const options = await withChecksOfServices(api, given);
   const { cursor, follow = false } = options;
   if (cursor !== undefined && !follow) throw new Exit(exitUsage, '--cursor needs --follow');
   const signal = io.stopSignal();
   const command = commandOf(options, signal, io);
-  const api = apiOf(options, io);
   if (follow) await warnOfUnknownNodes(api, options, io);
   let isEmpty = true;
   const records = options.local ? fromGossip(api, options, signal, io) : fromLog(api, options, signal, io);
@@ -98,9 +103,29 @@ async function showEvents(options: Options, io: Io): Promise<void> {
     if (command !== null && 'Kind' in record && !(await command.run(record))) break;
   }
   // A removed node may still have events.
-  if (isEmpty && !follow) for (const node of options.node ?? []) await requireNode(api, node);
+  if (isEmpty && !follow) await explainNoEvents(api, options, io);
   if (signal.aborted && !follow) throw new Exit(exitFailed, 'stopped before the end');
   if (command !== null && command.skipped > 0) throw new Exit(exitFailed);
+}
+
+/** `--check SERVICE` selects the checks that the service has now. `--local` must not wait for servers. */
+async function withChecksOfServices(api: Api, options: Options): Promise<Options> {
+  if (options.check === undefined || options.local) return options;
+  const checks = await catalogChecks(api);
+  const ids = options.check.flatMap((name) => checksNamed(checks, name)).map(({ CheckID }) => CheckID);
+  return { ...options, check: [...new Set([...options.check, ...ids])] };
+}
+
+async function explainNoEvents(api: Api, options: Options, io: Io): Promise<void> {
+  const { node = [], service = [], check = [], local } = options;
+  await warnIfHidden(api, io);
+  for (const name of node) await requireNode(api, name);
+  if (local || service.length + check.length === 0) return;
+  const known = new Set((await catalogChecks(api)).flatMap(namesOf));
+  const unknown = [...service, ...check].find((name) => !known.has(name));
+  if (unknown === undefined || known.size === 0) return;
+  // No error: a service without checks is not among the known names.
+  await io.printError(`rollcall: ${unknownName('service or check', unknown, known).message}\n`);
 }
 
 /** The node may be added later, so the command still waits for its events. */

@@ -1,15 +1,17 @@
 /** `rollcall history NODE|CHECK`: status over time, number of changes and uptime. */
+
 import { Command } from 'commander';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { History } from '../../http/events/history.ts';
 import { apiOf, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { unknownName } from '../names.ts';
+import { type CheckNames, checksNamed, namesOf, unknownName, warnIfHidden } from '../names.ts';
 import { formatHistory, summaryRow } from '../output/format-history.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
-interface Options extends SharedOptions {
+interface Options extends SharedOptions, WatchOptions {
   readonly since: string;
   readonly last: number;
 }
@@ -25,22 +27,32 @@ const spansShown = 20;
 const subjectsMax = 200;
 
 export function command(io: Io): Command {
-  return withAgent(new Command())
+  return withWatch(withAgent(new Command()))
     .argument('<name>', 'a node, service or check; NODE/CHECK if several nodes have the check')
     .option('--since <time>', 'start: a duration such as 24h, or a time', '24h')
     .option('--last <n>', 'number of status changes to list', wholeNumber, spansShown)
-    .action(async (name: string, options: Options) => {
-      const api = apiOf(options, io);
-      const { subjects, known } = await find(api, name);
-      const shown: History[] = [];
-      for (const subject of subjects.slice(0, subjectsMax))
-        shown.push(await readHistory(api, subject, options));
-      if (shown.every(({ Spans }) => Spans.length === 0)) throw unknown(name, known, options);
-      if (options.format === 'json') return printJson(io, shown);
-      await show(shown, options, io);
-      const rest = subjects.length - shown.length;
-      if (rest > 0) await io.print(`… and ${rest} more; use NODE/CHECK for one of them.\n`);
-    });
+    .action((name: string, options: Options) =>
+      watch(options, io, (screen) => showAll(name, options, screen)),
+    );
+}
+
+async function showAll(name: string, options: Options, io: Io): Promise<void> {
+  const api = apiOf(options, io);
+  const { subjects, known } = await find(api, name);
+  if (known.size === 0) await warnIfHidden(api, io);
+  const wanted = subjects.slice(0, subjectsMax);
+  const shown: History[] = [];
+  await io.progress(
+    () => `Reading history ${shown.length + 1} of ${wanted.length}`,
+    async () => {
+      for (const subject of wanted) shown.push(await readHistory(api, subject, options));
+    },
+  );
+  if (shown.every(({ Spans }) => Spans.length === 0)) throw unknown(name, known, options);
+  if (options.format === 'json') return printJson(io, shown);
+  await show(shown, options, io);
+  const rest = subjects.length - shown.length;
+  if (rest > 0) await io.print(`… and ${rest} more; use NODE/CHECK for one of them.\n`);
 }
 
 /** Prints the first history with a timeline and the others as a table. */
@@ -68,13 +80,13 @@ async function find(
   api: Api,
   name: string,
 ): Promise<{ readonly subjects: readonly Subject[]; readonly known: ReadonlySet<string> }> {
-  const rows = await api.json<Row[]>('/v1/health/state/any');
+  const rows = await api.json<CheckNames[]>('/v1/health/state/any');
   const nodes = (await api.json<{ Node: string }[]>('/v1/catalog/nodes')).map(({ Node }) => Node);
   const checks = rows
     .filter(({ CheckID }) => !hasNoEvents(CheckID))
     .toSorted((a, b) => a.Node.localeCompare(b.Node) || a.CheckID.localeCompare(b.CheckID));
   const known = new Set([...nodes, ...checks.flatMap(namesOf)]);
-  const select = (wanted: readonly Row[]) =>
+  const select = (wanted: readonly CheckNames[]) =>
     wanted.map(({ Node: node, CheckID: check }) => ({ node, check }));
   if (nodes.includes(name)) {
     const own = select(checks.filter(({ Node }) => Node === name));
@@ -85,18 +97,15 @@ async function find(
   const slash = name.indexOf('/');
   const removed =
     slash === -1 ? { node: name, check: '' } : { node: name.slice(0, slash), check: name.slice(slash + 1) };
-  return { known, subjects: [removed] };
-}
-
-interface Row {
-  readonly Node: string;
-  readonly CheckID: string;
-  readonly ServiceID?: string;
-  readonly ServiceName?: string;
-}
-
-function namesOf({ CheckID, ServiceID = '', ServiceName = '' }: Row): string[] {
-  return [CheckID, ServiceID, ServiceName].filter((name) => name !== '');
+  if (slash === -1) return { known, subjects: [removed] };
+  const onNode = select(
+    checksNamed(
+      checks.filter(({ Node }) => Node === removed.node),
+      removed.check,
+    ),
+  );
+  const paths = checks.flatMap((row) => namesOf(row).map((each) => `${row.Node}/${each}`));
+  return { known: new Set(paths), subjects: onNode.length > 0 ? onNode : [removed] };
 }
 
 /** Checks that Consul has for gossip and maintenance. Their changes are node and maintenance events. */

@@ -1,14 +1,17 @@
 /** `rollcall info`: the state of an agent, its server connection, journal, gossip and Raft. */
+
 import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
+import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 export function command(io: Io): Command {
-  return withAgent(new Command()).action(async (options: SharedOptions) => {
-    const info = await apiOf(options, io).json<Record<string, unknown>>('/v1/agent/info');
-    if (options.format === 'json') return printJson(io, info);
-    await io.print(formatFacts(info));
-  });
+  return withWatch(withAgent(new Command())).action((options: SharedOptions & WatchOptions) =>
+    watch(options, io, async (screen) => {
+      const info = await apiOf(options, screen).json<Record<string, unknown>>('/v1/agent/info');
+      await (options.format === 'json' ? printJson(screen, info) : screen.print(formatFacts(info)));
+    }),
+  );
 }
 
 /** One line per value, such as `Name: web-1`; nested objects are indented. Ends with a newline. */

@@ -13,7 +13,7 @@ export function command(io: Io): Command {
       const failed: { Address: string; Message: string }[] = [];
       for (const address of addresses) {
         try {
-          await api.put(`/v1/agent/join/${pathSegment(address)}`);
+          await io.progress(`Joining ${address}`, () => api.put(`/v1/agent/join/${pathSegment(address)}`));
           joined.push(address);
         } catch (error) {
           if (!(error instanceof HttpError)) throw error;
@@ -22,7 +22,8 @@ export function command(io: Io): Command {
       }
       if (options.format === 'json') await printJson(io, { Joined: joined, Failed: failed });
       else for (const address of joined) await io.print(`Joined ${address}.\n`);
-      for (const { Address, Message } of failed) await io.printError(`${Address}: ${Message}\n`);
+      for (const { Address, Message } of failed)
+        await io.printError(`${Message.includes(Address) ? '' : `${Address}: `}${Message}\n`);
       if (joined.length === 0) throw new Exit(exitFailed, 'could not join any address');
     });
 }

@@ -92,9 +92,11 @@ async function rotate(options: RotateOptions, io: Io): Promise<void> {
   if (options.abort) await api.delete(rotationPath);
   else if (options.resume) await api.put(rotationPath, { resume: '' });
   else await api.put(rotationPath, {}, JSON.stringify(options.to === undefined ? {} : { Key: options.to }));
-  const end = await watchRotation(
-    () => api.json<Rotation>(rotationPath),
-    (line) => (options.format === 'json' ? Promise.resolve() : io.print(`${line}\n`)),
+  const end = await io.progress('Rotating the key', () =>
+    watchRotation(
+      () => api.json<Rotation>(rotationPath),
+      (line) => (options.format === 'json' ? Promise.resolve() : io.print(`${line}\n`)),
+    ),
   );
   if (options.format === 'json') await printJson(io, end);
   if (end.State !== 'done')

@@ -5,7 +5,7 @@ import type { Io } from '../terminal.ts';
 
 export function command(io: Io): Command {
   return withAgent(new Command()).action(async (options: SharedOptions) => {
-    await apiOf(options, io).put('/v1/agent/leave');
+    await io.progress('Leaving the cluster', () => apiOf(options, io).put('/v1/agent/leave'));
     if (options.format === 'json') await printJson(io, { Left: true });
     else await io.print('The agent has left.\n');
   });

@@ -1,9 +1,11 @@
 /** `rollcall maint`: turns maintenance mode on or off, or lists what is in maintenance. */
+
 import { Command, Option } from 'commander';
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { shapeLocalCheck } from '../../http/consul/json-shapes.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import { pathSegment } from '../http-api.ts';
+import { type Api, pathSegment } from '../http-api.ts';
+import { list, unknownName } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
 
@@ -20,7 +22,7 @@ export function command(io: Io): Command {
   return withAgent(new Command())
     .addOption(new Option('--enable', 'enable maintenance mode').conflicts('disable'))
     .option('--disable', 'disable maintenance mode')
-    .option('--service <id>', 'id of a service; without it the whole node')
+    .option('--service <id>', 'id or name of a service; without it the whole node')
     .option('--reason <text>', 'reason, shown to other operators')
     .action(async (options: Options) => {
       if (options.enable || options.disable) return set(options, io);
@@ -33,16 +35,32 @@ export function command(io: Io): Command {
 
 async function set(options: Options, io: Io): Promise<void> {
   const enable = options.enable === true;
-  const path =
+  const api = apiOf(options, io);
+  const paths =
     options.service === undefined
-      ? '/v1/agent/maintenance'
-      : `/v1/agent/service/maintenance/${pathSegment(options.service)}`;
-  await apiOf(options, io).put(path, { enable: String(enable), reason: options.reason });
+      ? ['/v1/agent/maintenance']
+      : (await serviceIds(api, options.service)).map(
+          (id) => `/v1/agent/service/maintenance/${pathSegment(id)}`,
+        );
+  for (const path of paths) await api.put(path, { enable: String(enable), reason: options.reason });
   const what = options.service === undefined ? 'node' : `service ${options.service}`;
   if (options.format === 'json') {
     return printJson(io, { Service: options.service ?? '', Maintenance: enable });
   }
   await io.print(`Maintenance mode of the ${what} is ${enable ? 'on' : 'off'}.\n`);
+}
+
+/** A name stands for all instances on this agent. */
+async function serviceIds(api: Api, name: string): Promise<string[]> {
+  const services = (await list<{ ID: string; Service: string }>(api, '/v1/agent/services')) ?? [];
+  if (services.length === 0 || services.some(({ ID }) => ID === name)) return [name];
+  const ids = services.filter(({ Service }) => Service === name).map(({ ID }) => ID);
+  if (ids.length > 0) return ids;
+  throw unknownName(
+    'service',
+    name,
+    services.flatMap(({ ID, Service }) => [ID, Service]),
+  );
 }
 
 async function show(options: Options, io: Io): Promise<void> {

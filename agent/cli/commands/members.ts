@@ -1,8 +1,10 @@
 /** `rollcall members`: the member list of an agent. */
+
 import { Command, Option } from 'commander';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { shapeMember } from '../../http/consul/json-shapes.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { nodesHidden } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import type { Io } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
@@ -10,10 +12,6 @@ import { type WatchOptions, watch, withWatch } from '../watch.ts';
 export type ApiMember = ReturnType<typeof shapeMember>;
 
 const states = ['none', 'alive', 'leaving', 'left', 'failed'];
-
-/** An agent always knows itself, so an empty list was filtered by access control. */
-export const noMembers =
-  'Access control hides all nodes: set --token or ROLLCALL_HTTP_TOKEN to a token with node:read.';
 
 interface Options extends SharedOptions, WatchOptions {
   readonly status?: string;
@@ -26,7 +24,8 @@ export function command(io: Io): Command {
 }
 
 async function show(options: Options, io: Io): Promise<void> {
-  const all = await apiOf(options, io).json<ApiMember[]>('/v1/agent/members');
+  const all = (await apiOf(options, io).json<ApiMember[] | null>('/v1/agent/members')) ?? [];
+  if (all.length === 0) await io.printError(`rollcall: ${nodesHidden}\n`);
   const members = all
     .filter((member) => options.status === undefined || stateOf(member) === options.status)
     .toSorted((a, b) => (a.Name < b.Name ? -1 : 1));

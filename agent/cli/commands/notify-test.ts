@@ -57,7 +57,9 @@ async function test(name: string, options: Options, io: Io): Promise<void> {
   if (options.resolve) await send(resolvedSample(first, settings.templates ?? {}));
 
   async function send(notification: Notification): Promise<void> {
-    const result = await receiver.send(notification, new AbortController().signal);
+    const result = await io.progress(`Sending to ${name}`, () =>
+      receiver.send(notification, new AbortController().signal),
+    );
     await report(config, notification, result, options, io);
     if (result.kind !== 'delivered') throw new Exit(exitFailed);
   }

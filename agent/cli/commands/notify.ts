@@ -1,9 +1,12 @@
-/** `rollcall notify`: what the receivers were told, and what could not be delivered. */
+/** `rollcall notify`: delivered and failed notifications. */
+
 import { Command } from 'commander';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { timeOrAge } from '../output/age.ts';
 import { firstLine, formatTable } from '../output/table.ts';
-import type { Io } from '../terminal.ts';
+import { type Io, isTerminal, stripControlChars } from '../terminal.ts';
+import { type WatchOptions, watch, withWatch } from '../watch.ts';
 import { testCommand } from './notify-test.ts';
 
 interface ApiReceiver {
@@ -40,9 +43,11 @@ interface FailedOptions extends SharedOptions {
 export function command(io: Io): Command {
   const notify = new Command();
   notify.addCommand(
-    withAgent(new Command('status'))
+    withWatch(withAgent(new Command('status')))
       .description('Show the receivers and the last notifications.')
-      .action((options: SharedOptions) => status(options, io)),
+      .action((options: SharedOptions & WatchOptions) =>
+        watch(options, io, (screen) => status(options, screen)),
+      ),
   );
   notify.addCommand(
     withAgent(new Command('failed'))
@@ -73,8 +78,12 @@ async function status(options: SharedOptions, io: Io): Promise<void> {
     firstLine(each.LastError) || '-',
   ]);
   const header = ['Receiver', 'Reachable', 'Waiting', 'Open', 'Delivered', 'Failed', 'Last error'];
-  await io.print(formatTable(header, rows));
-  if (found.Recent.length > 0) await io.print(`\n${resultTable(found.Recent.slice(0, shownMax))}`);
+  await io.print(formatTable(header, rows, { display: io.display, optional: ['Delivered'] }));
+  // A terminal has no room for the end of the error, which has the cause.
+  for (const { Name, Reachable, LastError } of isTerminal(io.display) ? found.Receivers : []) {
+    if (!Reachable) await io.print(`\n${stripControlChars(`${Name}: ${LastError}`)}\n`);
+  }
+  if (found.Recent.length > 0) await io.print(`\n${resultTable(found.Recent.slice(0, shownMax), io)}`);
 }
 
 async function failed({ retry, ...options }: FailedOptions, io: Io): Promise<void> {
@@ -87,18 +96,18 @@ async function failed({ retry, ...options }: FailedOptions, io: Io): Promise<voi
   }
   const found = await api.json<readonly ApiResult[]>('/v1/notify/failed');
   if (options.format === 'json') return printJson(io, found);
-  await io.print(found.length === 0 ? 'No notification has failed.\n' : resultTable(found));
+  await io.print(found.length === 0 ? 'No notification has failed.\n' : resultTable(found, io));
 }
 
-function resultTable(results: readonly ApiResult[]): string {
+function resultTable(results: readonly ApiResult[], { display }: Io): string {
   const rows = results.map(({ Time, Receiver, Kind, Title, Result, Detail }) => [
-    Time,
+    timeOrAge(Time, display),
     Receiver,
     Kind,
     firstLine(Title, 60),
     Result === 'delivered' ? Result : `${Result}: ${firstLine(Detail)}`,
   ]);
-  return formatTable(['Time', 'Receiver', 'Kind', 'Title', 'Result'], rows);
+  return formatTable(['Time', 'Receiver', 'Kind', 'Title', 'Result'], rows, { display, optional: ['Kind'] });
 }
 
 function age(time: string): string {

@@ -1,8 +1,11 @@
 /** `rollcall operator raft …`. The servers reject changes that would lose the quorum. */
+
 import { Command } from 'commander';
+import { suggest } from '../../../proto/text/suggest.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 interface ApiServer {
   readonly ID: string;
@@ -12,16 +15,16 @@ interface ApiServer {
   readonly Voter: boolean;
 }
 
-interface ListOptions extends SharedOptions {
+interface ListOptions extends SharedOptions, WatchOptions {
   readonly stale?: boolean;
 }
 
 export function addRaftCommands(raft: Command, io: Io): void {
   raft.addCommand(
-    withAgent(new Command('list-peers'))
+    withWatch(withAgent(new Command('list-peers')))
       .description('List the servers in the Raft configuration.')
       .option('--stale', 'read from any server, also without a leader')
-      .action((options: ListOptions) => list(options, io)),
+      .action((options: ListOptions) => watch(options, io, (screen) => list(options, screen))),
   );
   raft.addCommand(
     withAgent(new Command('remove-peer'))
@@ -87,7 +90,15 @@ async function find(server: string, options: SharedOptions, io: Io): Promise<Api
   if (found.length === 1) return found[0]!;
   const names = all.map(({ Node }) => Node).join(', ');
   const reason = found.length === 0 ? 'is not a server' : 'matches several servers: give the id';
-  throw new Exit(exitFailed, stripControlChars(`${server} ${reason} (servers: ${names})`));
+  const near =
+    found.length === 0
+      ? suggest(
+          server,
+          all.map(({ Node }) => Node),
+        )
+      : undefined;
+  const hint = near === undefined ? '' : `: did you mean "${near}"?`;
+  throw new Exit(exitFailed, stripControlChars(`${server} ${reason} (servers: ${names})${hint}`));
 }
 
 async function done(options: SharedOptions, io: Io, value: unknown, sentence: string): Promise<void> {

@@ -62,7 +62,9 @@ async function run(options: Options, io: Io): Promise<void> {
     if (!options.yes) {
       throw new Exit(exitUsage, 'nothing was changed: add --yes to recover');
     }
-    await recover(folder, disk, makeUuid(random), remaining);
+    await io.progress('Writing the new Raft configuration', () =>
+      recover(folder, disk, makeUuid(random), remaining),
+    );
     if (options.format === 'json') return;
     const sentences = [
       `\nThis server is now the only one of cluster ${folder.meta.clusterId}: start it.`,

@@ -1,7 +1,9 @@
 /** `rollcall query NAME [PAYLOAD]`: sends a Serf query and prints the responses. */
+
 import { Command } from 'commander';
 import { apiOf, collect, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import { parseJson, pathSegment, type Query } from '../http-api.ts';
+import { requireNode } from '../names.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {
@@ -29,7 +31,10 @@ export function command(io: Io): Command {
     .action(async (name: string, payload: string | undefined, options: Options) => {
       const api = apiOf(options, io);
       const path = `/v1/agent/query-members/${pathSegment(name)}`;
-      const body = await api.put(path, queryOf(options), payload ?? '');
+      for (const node of options.node ?? []) await requireNode(api, node);
+      const body = await io.progress('Waiting for responses', () =>
+        api.put(path, queryOf(options), payload ?? ''),
+      );
       const result = parseJson<Result>(body, api.base);
       if (options.format === 'json') return printJson(io, result);
       await io.print(formatResponses(result, options.ack === true));

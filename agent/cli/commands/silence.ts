@@ -1,10 +1,14 @@
-/** `rollcall silence …`: for some time, nobody is notified of the failures that match. */
+/** `rollcall silence …`: stops the notifications of matching failures for some time. */
+
 import { Command, InvalidArgumentError } from 'commander';
+import { formatDuration } from '../../../proto/text/duration.ts';
 import type { SilenceJson } from '../../http/notify/silences.ts';
 import { apiOf, durationMs, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
-import { parseJson, pathSegment } from '../http-api.ts';
+import { type Api, parseJson, pathSegment } from '../http-api.ts';
+import { catalogChecks, checksNamed, requireNode } from '../names.ts';
 import { printTable } from '../output/table.ts';
-import { type Io, stripControlChars } from '../terminal.ts';
+import { Exit, exitFailed, type Io, isTerminal, stripControlChars } from '../terminal.ts';
+import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 interface AddOptions extends SharedOptions {
   readonly node?: string;
@@ -41,10 +45,12 @@ export function command(io: Io): Command {
       .action((options: AddOptions) => add(options, io)),
   );
   silence.addCommand(
-    withAgent(new Command('list'))
+    withWatch(withAgent(new Command('list')))
       .description('List silences.')
       .option('--all', 'also those that are over')
-      .action((options: SharedOptions & { all?: boolean }) => list(options, io)),
+      .action((options: SharedOptions & WatchOptions & { all?: boolean }) =>
+        watch(options, io, (screen) => list(options, screen)),
+      ),
   );
   silence.addCommand(
     withAgent(new Command('remove'))
@@ -60,11 +66,12 @@ export function command(io: Io): Command {
 }
 
 async function add(options: AddOptions, io: Io): Promise<void> {
-  const { node, service, check, tag, label, reason, start, cron, timezone, end } = options;
+  const api = apiOf(options, io);
+  const { node, service, check } = await resolveNames(api, options);
+  const { tag, label, reason, start, cron, timezone, end } = options;
   const by = options.by ?? userName(io);
   const match = { Node: node, Service: service, Check: check, Tag: tag, Labels: label };
   const when = { For: options.for, Start: start, Cron: cron, Timezone: timezone, End: end };
-  const api = apiOf(options, io);
   const body = JSON.stringify({ ...match, ...when, By: by, Reason: reason });
   const added = parseJson<SilenceJson & { Nodes: number; Checks: number }>(
     await api.put('/v1/silences', {}, body),
@@ -72,8 +79,28 @@ async function add(options: AddOptions, io: Io): Promise<void> {
   );
   if (options.format === 'json') return printJson(io, added);
   await io.print(
-    `Silence ${added.ID} (${stateOf(added)}) applies to ${added.Nodes} nodes and ${added.Checks} checks.\n`,
+    `Silence ${added.ID} (${stateOf(added, io)}) applies to ${added.Nodes} nodes and ${added.Checks} checks.\n`,
   );
+}
+
+/** Rejects a misspelled node, and reads `--check SERVICE` as `--service SERVICE`. */
+async function resolveNames(
+  api: Api,
+  options: AddOptions,
+): Promise<Pick<AddOptions, 'node' | 'service' | 'check'>> {
+  const { node, service, check } = options;
+  if (node !== undefined && !/[*?]/.test(node)) {
+    await requireNode(api, node).catch((error: Error) => {
+      throw new Exit(
+        exitFailed,
+        `${error.message}\nFor a node that joins later, use a pattern: --node '${node}*'`,
+      );
+    });
+  }
+  if (check === undefined || service !== undefined) return options;
+  const checks = await catalogChecks(api);
+  const isCheck = checks.some(({ CheckID, Name }) => [CheckID, Name].includes(check));
+  return isCheck || checksNamed(checks, check).length === 0 ? options : { node, service: check };
 }
 
 async function list(options: SharedOptions & { all?: boolean }, io: Io): Promise<void> {
@@ -81,11 +108,18 @@ async function list(options: SharedOptions & { all?: boolean }, io: Io): Promise
   const shown = silences.filter((each) => options.all || each.ActiveUntil !== '' || each.Next !== '');
   if (options.format === 'json') return printJson(io, shown);
   if (shown.length === 0) return io.print('There are no silences.\n');
-  const rows = shown.map((each) => [each.ID, stateOf(each), matchOf(each), each.By, each.Reason]);
-  await printTable(io, ['Id', 'State', 'Match', 'By', 'Reason'], rows);
+  const rows = shown.map((each) => [each.ID, stateOf(each, io), matchOf(each), each.By, each.Reason]);
+  await printTable(io, ['Id', 'State', 'Match', 'By', 'Reason'], rows, { optional: ['By'] });
 }
 
-function stateOf({ ActiveUntil, Next }: SilenceJson): string {
+function stateOf({ ActiveUntil, Next }: SilenceJson, { display }: Io): string {
+  if (isTerminal(display) && (ActiveUntil || Next)) {
+    const minutes = Math.max(1, Math.round((Date.parse(ActiveUntil || Next) - Date.now()) / 60_000));
+    const time = formatDuration(minutes * 60_000)
+      .replace(/0s$/, '')
+      .replace(/h0m$/, 'h');
+    return ActiveUntil === '' ? `in ${time}` : `${time} left`;
+  }
   if (ActiveUntil !== '') return `until ${timeOf(ActiveUntil)}`;
   return Next === '' ? 'over' : `from ${timeOf(Next)}`;
 }

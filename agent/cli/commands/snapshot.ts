@@ -36,7 +36,7 @@ export function command(io: Io): Command {
       .description('Verify a snapshot and show its metadata.')
       .argument('<file>', 'saved snapshot, or a file in data_dir/snapshots')
       .action(async (file: string, options: Pick<SharedOptions, 'format'>) => {
-        await show(await inspect(file), options, io);
+        await show(await inspect(file, io), options, io);
       }),
   );
   snapshot.addCommand(
@@ -57,8 +57,12 @@ async function save(file: string, options: SharedOptions & { stale?: boolean }, 
   // An incomplete download must not replace an older snapshot.
   const partial = `${file}.partial`;
   try {
-    await pipeline(archive, createWriteStream(partial, { mode: 0o600 }));
-    const facts = await inspect(partial);
+    const output = createWriteStream(partial, { mode: 0o600 });
+    await io.progress(
+      () => `Saving ${file}: ${(output.bytesWritten / 2 ** 20).toFixed(1)} MiB`,
+      () => pipeline(archive, output),
+    );
+    const facts = await inspect(partial, io);
     await syncFile(partial);
     await rename(partial, file);
     await show(facts, options, io);
@@ -69,9 +73,11 @@ async function save(file: string, options: SharedOptions & { stale?: boolean }, 
 }
 
 async function restore(file: string, options: SharedOptions, io: Io): Promise<void> {
-  const facts = await inspect(file);
+  const facts = await inspect(file, io);
   const archive = (await isArchive(file)) ? createReadStream(file) : await archiveOf(file);
-  await apiOf(options, io).put('/v1/snapshot', {}, archive, noTimeout);
+  await io.progress(`Restoring ${file}`, () =>
+    apiOf(options, io).put('/v1/snapshot', {}, archive, noTimeout),
+  );
   if (options.format === 'json') return printJson(io, facts);
   await io.print(
     `Restored ${facts.Nodes} nodes and ${facts.Checks} checks (Raft index ${facts.Index}). Agents that are connected keep their current state.\n`,
@@ -88,7 +94,7 @@ async function show(facts: Facts, { format }: Pick<SharedOptions, 'format'>, io:
 }
 
 /** Reads the whole file. Throws `Exit` if it is damaged. */
-async function inspect(file: string): Promise<Facts> {
+async function inspect(file: string, io: Io): Promise<Facts> {
   const builder = new StateBuilder();
   let read: { readonly header: SnapshotHeader; readonly size: number } | undefined;
   const handler: ArchiveHandler = {
@@ -98,8 +104,10 @@ async function inspect(file: string): Promise<Facts> {
     piece: (piece) => builder.addPiece(piece),
   };
   try {
-    if (await isArchive(file)) await readArchive(createReadStream(file), handler);
-    else await readSnapshot(file, handler);
+    await io.progress(`Verifying ${file}`, async () => {
+      if (await isArchive(file)) await readArchive(createReadStream(file), handler);
+      else await readSnapshot(file, handler);
+    });
     const { catalog } = builder.finish();
     const nodes = catalog.nodes();
     const { meta, clusterId, nodeId, logId, firstOffset, lastOffset } = read!.header;

@@ -29,7 +29,7 @@ export function command(io: Io): Command {
       const { showTop } = await import('../top/screen.ts');
       const quit = new AbortController();
       const data = new ClusterData(
-        apiOf(options, { ...io, progress: withoutProgress }, quit.signal),
+        apiOf(options, { ...io, progress: withoutProgress, signal: quit.signal }),
         options.interval,
       );
       await showTop(data, quit, io);

@@ -1,11 +1,13 @@
 /** `rollcall why NODE`: the evidence for the latest failure of a node. */
+
 import { Command } from 'commander';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
+import type { ClusterStatus } from '../../http/cluster-status.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { makeClient, readLocal, withExitErrors } from '../events/event-client.ts';
 import { type Api, HttpError } from '../http-api.ts';
-import { requireNode } from '../names.ts';
+import { requireNode, warnIfHidden } from '../names.ts';
 import { ago } from '../output/age.ts';
 import { formatRecord } from '../output/format-event.ts';
 import { formatEvidence } from '../output/format-evidence.ts';
@@ -21,12 +23,28 @@ export function command(io: Io): Command {
     .action(async (node: string, options: SharedOptions) => {
       const api = apiOf(options, io);
       try {
-        await printFromLog(await readHistory(api, node), node, options, io);
+        if (await hasUnrecordedFailure(api, node)) {
+          return await printFromGossip(api, new Error('the servers have no leader'), node, options, io);
+        }
+        await printFromLog(
+          await io.progress('Searching the event log', () => readHistory(api, node)),
+          node,
+          options,
+          io,
+        );
       } catch (error) {
         if (!(error instanceof HttpError) || error.status < 500) throw error;
         await printFromGossip(api, error, node, options, io);
       }
     });
+}
+
+/** Without a leader, a server still returns its event log, but new failures are missing in it. */
+async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
+  const status = await api.json<ClusterStatus>('/v1/status/cluster').catch(() => null);
+  return (
+    status?.Leader === '' && (await readLocal(api, { node: [node], kind: ['node.failed'] }, 1)).length > 0
+  );
 }
 
 async function printFromLog(
@@ -37,6 +55,7 @@ async function printFromLog(
 ): Promise<void> {
   const failed = events.findLast((event) => event.Kind === 'node.failed');
   if (failed === undefined) {
+    await warnIfHidden(apiOf(options, io), io);
     await requireNode(apiOf(options, io), node);
     throw noFailure(node, `among the last ${searchMax} events`);
   }
@@ -48,7 +67,8 @@ async function printFromLog(
   await io.print(
     `${stripControlChars(node)} was declared failed at ${whenOf(failed, io)} (event ${failed.Offset}).\n`,
   );
-  for (const event of evidence) if (event.Evidence !== null) await io.print(formatEvidence(event.Evidence));
+  for (const event of evidence)
+    if (event.Evidence !== null) await io.print(formatEvidence(event.Evidence, io.display));
   if (evidence.every((event) => event.Evidence === null))
     await io.print('  The event log has no evidence for it.\n');
   await printSince(since, io);
@@ -57,7 +77,7 @@ async function printFromLog(
 /** Used while no server responds. Only the agent that declared the failure has evidence. */
 async function printFromGossip(
   api: Api,
-  reason: HttpError,
+  reason: Error,
   node: string,
   options: SharedOptions,
   io: Io,
@@ -75,7 +95,7 @@ async function printFromGossip(
   await io.print(
     failed.Evidence === null
       ? '  Another agent declared the failure and has the evidence.\n'
-      : formatEvidence(failed.Evidence),
+      : formatEvidence(failed.Evidence, io.display),
   );
   await printSince(events.slice(at + 1), io);
 }

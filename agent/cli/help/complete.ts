@@ -1,7 +1,7 @@
 /** `rollcall __complete WORD…`: completions of the last word, from the definitions of the commands and the names in the catalog. */
 import type { Argument, Command, Option } from 'commander';
 import { type AgentOptions, apiOf } from '../common-options.ts';
-import { list } from '../names.ts';
+import { catalogChecks, memberNames } from '../names.ts';
 import type { Io } from '../terminal.ts';
 
 /** The shell accepts no input while it waits. */
@@ -90,12 +90,10 @@ async function valuesOf(
 }
 
 async function readNames(fields: readonly NameField[], options: AgentOptions, io: Io): Promise<string[]> {
-  const api = apiOf(options, io, AbortSignal.timeout(agentTimeoutMs));
+  const api = apiOf(options, { ...io, signal: AbortSignal.timeout(agentTimeoutMs) });
   // Members are known without servers, and their list is much shorter.
   const names = fields.every((field) => field === 'Node')
-    ? (await list<{ Name: string }>(api, '/v1/agent/members'))?.map(({ Name }) => Name)
-    : (await list<Record<NameField, string>>(api, '/v1/health/state/any?stale'))?.flatMap((row) =>
-        fields.map((field) => row[field]),
-      );
+    ? await memberNames(api)
+    : (await catalogChecks(api)).flatMap((row) => fields.map((field) => row[field] ?? ''));
   return [...new Set(names)].filter((name) => /^\P{Cc}+$/u.test(name)).sort();
 }

@@ -33,3 +33,9 @@ export function clockTime(time: string, nowMs = Date.now()): string {
   if (date.toDateString() === new Date(nowMs).toDateString()) return clock;
   return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clock}`;
 }
+
+/** `STALE: data of 20:41:05, 25s ago` */
+export function staleSince(readAtMs: number, nowMs = Date.now()): string {
+  const time = new Date(readAtMs).toISOString();
+  return `STALE: data of ${clockTime(time, nowMs)}, ${ago(time, nowMs)}`;
+}

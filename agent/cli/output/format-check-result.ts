@@ -1,5 +1,6 @@
 /** Prints the result of a check. */
-import { stripControlChars } from '../terminal.ts';
+import { plainDisplay, stripControlChars } from '../terminal.ts';
+import { paintStatus } from './colors.ts';
 
 export interface ShownResult {
   readonly status: string;
@@ -10,10 +11,10 @@ export interface ShownResult {
 }
 
 /** The first line has the status; output, metrics and details follow, indented. */
-export function checkResultLines(title: string, result: ShownResult): string[] {
+export function checkResultLines(title: string, result: ShownResult, { colors } = plainDisplay): string[] {
   const output = result.output.trimEnd();
   return [
-    `${title}: ${result.status} after ${Math.round(result.durationMs)} ms`,
+    `${title}: ${colors ? paintStatus(result.status) : result.status} after ${Math.round(result.durationMs)} ms`,
     ...(output === '' ? [] : output.split('\n').map((line) => `  | ${stripControlChars(line)}`)),
     ...result.metrics.map(
       ({ name, value, unit }) => `  ${stripControlChars(name)} = ${rounded(value)}${stripControlChars(unit)}`,

@@ -4,7 +4,7 @@ import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { clockTime, timeOrAge } from './age.ts';
 import { paintStatus } from './colors.ts';
-import { cutEnd, widthOf } from './width.ts';
+import { cutEnd, cutMiddle, widthOf } from './width.ts';
 
 const outputCharactersMax = 120;
 /** Below the offset and its gap. */
@@ -18,7 +18,7 @@ export interface EventFormat {
 
 const plain: EventFormat = { display: plainDisplay, isLive: false };
 
-/** Returns one line without a newline. On a terminal an output that does not fit is on a second line. */
+/** Returns one line without a newline. On a terminal the parts that do not fit are on further lines. */
 export function formatRecord(record: StreamRecord | LocalRecord, format = plain): string {
   if ('Kind' in record) return formatEvent(record, format);
   if ('Gap' in record) {
@@ -44,13 +44,19 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
     'Suppressed' in event && event.Suppressed ? `[${event.Suppressed}]` : '',
     'Omitted' in event && event.Omitted > 0 ? `(${event.Omitted} earlier changes omitted)` : '',
   ];
-  const line = stripControlChars(facts.filter((part) => part !== '').join('  ')).trimEnd();
   const output = stripControlChars(event.Output.trim().replaceAll(/\s*\n\s*/g, ' ⏎ '));
-  const painted = display.colors ? line.replace(/(?<=→ )\w+/, (status) => paintStatus(status)) : line;
-  if (output === '') return painted;
-  const isOneLine = widthOf(line) + widthOf(output) + 2 <= display.columns;
-  if (isOneLine) return `${painted}  ${cutEnd(output, outputCharactersMax)}`;
-  return `${painted}\n${indent}${cutEnd(output, display.columns - indent.length)}`;
+  const lines: string[] = [];
+  const add = (part: string, cut: typeof cutEnd) => {
+    const last = lines.pop();
+    if (last === undefined) lines.push(part);
+    else if (widthOf(`${last}  ${part}`) <= display.columns) lines.push(`${last}  ${part}`);
+    else lines.push(last.trimEnd(), indent + cut(part, display.columns - indent.length));
+  };
+  for (const fact of facts) if (fact !== '') add(stripControlChars(fact), cutMiddle);
+  lines.push(lines.pop()!.trimEnd());
+  if (output !== '') add(cutEnd(output, outputCharactersMax), cutEnd);
+  const text = lines.join('\n');
+  return display.colors ? text.replace(/(?<=→ )\w+/, (status) => paintStatus(status)) : text;
 }
 
 function change({ From, To }: Pick<HealthEvent, 'From' | 'To'>): string {

@@ -1,16 +1,18 @@
 /** The evidence of a `node.failed` event as text. */
+
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import type { FailureEvidence } from '../../gossip/detector/explain-failure.ts';
-import { stripControlChars } from '../terminal.ts';
+import { plainDisplay, stripControlChars } from '../terminal.ts';
+import { wrap } from './width.ts';
 
 type Probe = NonNullable<FailureEvidence['lastProbe']>;
 type Evidence = FailureEvidence & { readonly lastProbe: Probe };
 
 /** Indented lines with a newline at the end. Evidence in another format (of an older or newer agent) is shown as JSON. */
-export function formatEvidence(evidence: unknown): string {
+export function formatEvidence(evidence: unknown, { columns } = plainDisplay): string {
   const lines = isKnownFormat(evidence) ? describe(evidence) : [JSON.stringify(evidence)];
-  return `${lines.map((line) => `  ${stripControlChars(line)}`).join('\n')}\n`;
+  return `${lines.map((line) => `  ${wrap(stripControlChars(line), columns - 4).join('\n    ')}`).join('\n')}\n`;
 }
 
 function isKnownFormat(evidence: unknown): evidence is Evidence {

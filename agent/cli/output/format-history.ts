@@ -1,9 +1,11 @@
 /** Prints the history of a node or check: a summary, a timeline and a table of status changes. */
+
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { History } from '../../http/events/history.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { timeOrAge } from './age.ts';
 import { firstLine, formatTable } from './table.ts';
+import { wrap } from './width.ts';
 
 const lineWidth = 60;
 /** From best to worst. A cell of the timeline shows the worst status in its time. */
@@ -25,7 +27,7 @@ export function formatHistory(history: History, spansShown: number, display = pl
     `${name}: ${stripControlChars(statusText(history.Status))}${history.StatusSince === '' ? '' : ` since ${timeOrAge(history.StatusSince, display)}`}`,
     `${timeOrAge(Since, display)}  ${changes}, up ${percent(Uptime)}${Truncated ? ', the event log does not reach back to the start' : ''}`,
     `[${timeline(history)}] ${isTerminal(display) ? 'now' : Until}`,
-    ...leaderlessLines(history),
+    ...leaderlessLines(history).flatMap((line) => wrap(line, display.columns)),
     '',
   ];
   const newest = spansShown === 0 ? [] : Spans.slice(-spansShown);

@@ -20,8 +20,10 @@ export async function openScreen(io: Io): Promise<Screen> {
   return {
     draw: async (text) => {
       const lines = fitRows(text.trimEnd().split('\n'), io.display.rows);
-      // Overwriting lines does not flicker, as clearing the screen first would.
-      await io.print(`${home}${lines.map((line) => line + clearLine).join('\r\n')}${clearBelow}`);
+      // Overwriting lines does not flicker, as clearing the screen first would. Clearing after a full line would erase its last character.
+      await io.print(
+        `${home}${lines.map((line, index) => (index === lines.length - 1 ? clearBelow : clearLine) + line).join('\r\n')}`,
+      );
     },
     close: () => io.print(leave),
   };

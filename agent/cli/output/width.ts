@@ -46,6 +46,7 @@ function start(text: string, widthMax: number): string {
 
 /** Breaks one line at spaces. A longer word stays whole, so that a path can be copied. */
 export function wrap(text: string, widthMax: number): string[] {
+  if (widthOf(text) <= widthMax) return [text];
   const lines: string[] = [];
   for (const word of text.split(' ')) {
     const last = lines.at(-1);

@@ -2,7 +2,7 @@
 import type { ClusterStatus } from '../../http/cluster-status.ts';
 import { statusOf } from '../commands/checks.ts';
 import { stateOf } from '../commands/members.ts';
-import { clockTime, shortDuration } from '../output/age.ts';
+import { clockTime, staleSince } from '../output/age.ts';
 import { paint, paintStatus } from '../output/colors.ts';
 import { cutEnd, padded, wrap } from '../output/width.ts';
 import { type Display, stripControlChars } from '../terminal.ts';
@@ -15,9 +15,7 @@ export function warningsOf(data: ClusterData, shown: Source<unknown>, nowMs: num
     status.value?.Leader === '' && data.problemOf(status, nowMs) === '' ? [noLeader(status.value)] : [];
   const late = [shown, checks, members, status].find((source) => data.problemOf(source, nowMs) !== '');
   if (late === undefined) return warnings;
-  const time = clockTime(new Date(late.readAtMs).toISOString(), nowMs);
-  const age =
-    late.value === null ? 'NO DATA' : `STALE: data of ${time}, ${shortDuration(nowMs - late.readAtMs)} ago`;
+  const age = late.value === null ? 'NO DATA' : staleSince(late.readAtMs, nowMs);
   return [...warnings, `${age}: ${data.problemOf(late, nowMs)}`];
 }
 

@@ -1,8 +1,9 @@
 /** What `rollcall top` shows, and what its keys do. No I/O. */
-import { noMembers } from '../commands/members.ts';
+import { stripVTControlCharacters } from 'node:util';
+import { nodesHidden } from '../names.ts';
 import { paint } from '../output/colors.ts';
 import { formatTable } from '../output/table.ts';
-import { cutEnd, splitAtWidth, wrap } from '../output/width.ts';
+import { cutEnd, splitAtWidth, widthOf, wrap } from '../output/width.ts';
 import { type Display, stripControlChars } from '../terminal.ts';
 import type { ClusterData } from './cluster-data.ts';
 import { bannerLines, titleLines, warningsOf } from './heading.ts';
@@ -56,7 +57,9 @@ export class TopView {
       .filter(({ cells }) => cells.some((cell) => cell.toLowerCase().includes(filter)));
     const body = this.#mode === 'details' ? this.#details(display.columns, height) : this.#list(content);
     const filled = Array.from({ length: height }, (_, index) => body[index] ?? '');
-    return [...heading, ...filled, cutEnd(this.#footer(), display.columns)].slice(0, display.rows);
+    return [...heading, ...filled, cutEnd(this.#footer(), display.columns)]
+      .slice(0, display.rows)
+      .map((line) => fitLine(line, display.columns));
   }
 
   get #index(): number {
@@ -124,7 +127,7 @@ export class TopView {
   #emptyText(): string {
     const { name } = this.#tab;
     if (this.#data[name].value === null) return `Waiting for the ${name} …`;
-    if (this.#data.members.value?.length === 0) return noMembers;
+    if (this.#data.members.value?.length === 0) return nodesHidden;
     return this.#filter === '' ? `There are no ${name}.` : `No ${name} match the filter.`;
   }
 
@@ -148,4 +151,10 @@ export class TopView {
     const filter = this.#filter === '' ? '/ filter' : `Esc clear "${this.#filter}"`;
     return `q quit  Tab next list  ↑↓ select  Enter details  ${filter}   ${position}`;
   }
+}
+
+/** Tables have a minimum width. On a narrower terminal, their lines would overwrite each other. */
+function fitLine(line: string, columns: number): string {
+  const plain = stripVTControlCharacters(line);
+  return widthOf(plain) <= columns ? line : cutEnd(plain, columns);
 }

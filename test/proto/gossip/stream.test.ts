@@ -128,3 +128,11 @@ test('chunks after the end do not change the result', () => {
   expect(fine.push(Uint8Array.of(1, 2, 3))).toBe(first);
   expect(fine.end()).toBeUndefined();
 });
+
+test('the response of an HTTP server is not reported as gossip without encryption', () => {
+  const decoder = new StreamDecoder('server', { label: new Uint8Array(0), keys: [new Uint8Array(16)] });
+  expect(decoder.push(Buffer.from('HTTP/1.1 400 Bad Request\r\n'))).toEqual({
+    state: 'invalid',
+    reason: 'unknown-type',
+  });
+});

@@ -9,5 +9,5 @@ test.each([
   const answers = { 'PUT /v1/notify/ack': { body: {} } };
   const { out, requests } = await ask(answers, ['ack', failure, '--by', 'ann']);
   expect(out).toBe(`${failure} is taken by ann.\n`);
-  expect(JSON.parse(requests[0]!.body)).toEqual({ ...target, By: 'ann' });
+  expect(JSON.parse(requests.at(-1)!.body)).toEqual({ ...target, By: 'ann' });
 });

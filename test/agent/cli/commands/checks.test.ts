@@ -62,7 +62,7 @@ test('an error of the agent is printed, with exit code 1', async () => {
   expect(await rollcall(['checks', '--http-addr', agent.address])).toEqual({
     code: 1,
     out: '',
-    error: 'rollcall: No known Consul servers\n',
+    error: expect.stringMatching(/^rollcall: No known Consul servers\n`rollcall doctor`/),
   });
 });
 
@@ -122,7 +122,7 @@ test('a name selects a node, a service or a check, and shows its whole output', 
 test('--watch repeats the list until a signal', async () => {
   const terminal = new Terminal();
   const agent = await fakeAgent(() => {
-    if (agent.requests.length === 3) terminal.stop.abort();
+    if (agent.requests.length === 4) terminal.stop.abort();
     return { body: [check('a', 'disk', 'passing')] };
   });
   expect(await run(['checks', '--watch', '1ms', '--http-addr', agent.address], terminal)).toBe(0);

@@ -15,10 +15,13 @@ test('maint turns maintenance mode on and off and lists it', async () => {
   };
   const enabled = await ask(answers, ['maint', '--enable', '--reason', 'new kernel']);
   expect(enabled.out).toBe('Maintenance mode of the node is on.\n');
-  expect(Object.fromEntries(enabled.requests[0]!.query)).toEqual({ enable: 'true', reason: 'new kernel' });
+  expect(Object.fromEntries(enabled.requests.at(-1)!.query)).toEqual({
+    enable: 'true',
+    reason: 'new kernel',
+  });
   const disabled = await ask(answers, ['maint', '--disable', '--service', 'web:1']);
   expect(disabled.out).toBe('Maintenance mode of the service web:1 is off.\n');
-  expect(Object.fromEntries(disabled.requests[0]!.query)).toEqual({ enable: 'false' });
+  expect(Object.fromEntries(disabled.requests.at(-1)!.query)).toEqual({ enable: 'false' });
   expect((await ask(answers, ['maint'])).out).toBe(
     'Node  Service  Reason\nn1             new kernel\nn1    web:1    deploy\n',
   );

@@ -34,7 +34,7 @@ test('query sends all options and prints acks', async () => {
   const { out, requests } = await ask({ [path]: { body: result } }, ['query', 'uptime', 'now?', ...options]);
   expect(out).toContain('web-1 received the query\nweb-2 received the query\n');
   expect(out).toContain('2 members received the query, 2 responses.');
-  const [{ body, query }] = requests as [(typeof requests)[0]];
+  const { body, query } = requests.at(-1)!;
   expect(body).toBe('now?');
   expect([...query].join(' ')).toBe('node,a node,b tag,role=web.* ack, relay-factor,2 timeout,3s');
 });

@@ -118,3 +118,13 @@ test('why uses the gossip events of the agent if no server responds', async () =
       'rollcall: no failure of web-2 among the gossip events of this agent; the event log: No known Consul servers\n',
   });
 });
+
+test('without a leader, why shows a failure that is not yet in the event log', async () => {
+  const answers = {
+    'GET /v1/status/cluster': { body: { Leader: '' } },
+    'GET /v1/events/local': {
+      body: [{ Kind: 'node.failed', Time: '2026-12-24T20:00:00.000Z', Evidence: null }],
+    },
+  };
+  expect((await ask(answers, ['why', 'web-2'])).out).toMatch(/no leader.*\nweb-2 was declared failed/);
+});

@@ -1,0 +1,15 @@
+/** The HTTP API has Consul's error texts, which do not say what to do. */
+
+const advice: ReadonlyArray<readonly [RegExp, string]> = [
+  [/anonymous token is used/, 'Set a token with --token, --token-file or ROLLCALL_HTTP_TOKEN.'],
+  [/^ACL not found/, 'The token is unknown or has expired. Use its SecretID, not its AccessorID.'],
+  [
+    /^No (cluster leader|known Consul servers)/,
+    '`rollcall doctor` shows the cause. Without a leader, use `rollcall top`,\n`members`, `checks --local`, `events --local`, or --stale where it exists.',
+  ],
+];
+
+/** '' if there is none. */
+export function adviceFor(message: string): string {
+  return advice.find(([pattern]) => pattern.test(message))?.[1] ?? '';
+}

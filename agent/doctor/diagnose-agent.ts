@@ -1,0 +1,19 @@
+/** Loads the examinations on first use, so that an agent needs no memory for them. */
+import { findOpenFileError } from '../../checks/open-file-limits.ts';
+import { lazyImport } from '../../proto/lazy-import.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import type { RunningAgent } from './cluster.ts';
+import { critical, type Diagnosis } from './finding.ts';
+
+const load = lazyImport(() => import('./diagnose.ts'));
+
+/** If there are too few file descriptors to load the code, that is the only finding. */
+export async function diagnoseAgent(config: AgentConfig, agent: RunningAgent): Promise<Diagnosis> {
+  try {
+    return await (await load()).diagnose(config, agent);
+  } catch (error) {
+    const message = findOpenFileError(error);
+    if (message === undefined) throw error;
+    return { Node: config.nodeName, Findings: [{ Subject: 'descriptors', ...critical(message, '') }] };
+  }
+}
