@@ -37,8 +37,11 @@ export function withFormat(command: Command): Command {
 
 /** `--http-addr`, `--format`, and the options for access control and HTTPS. */
 export function withAgent(command: Command): Command {
-  return withFormat(withConnection(command));
+  return withConnection(withFormat(command));
 }
+
+/** Heading in the help, below the command's own options. */
+export const connectionGroup = 'Connection options:';
 
 /** As `withAgent`, without `--format`. */
 export function withConnection(command: Command): Command {
@@ -48,13 +51,15 @@ export function withConnection(command: Command): Command {
   );
   // `apiOf` reads the variable: commander's own `.env()` would make tests depend on the process environment.
   return command
+    .optionsGroup(connectionGroup)
     .addOption(address)
     .option('--token <secret>', 'ACL token (default: ROLLCALL_HTTP_TOKEN)')
     .option('--token-file <file>', 'file with the ACL token (default: ROLLCALL_HTTP_TOKEN_FILE)')
     .option('--ca-file <file>', 'CA certificate of an agent with HTTPS (default: ROLLCALL_CACERT)')
     .option('--client-cert <file>', 'certificate for agents that require one (default: ROLLCALL_CLIENT_CERT)')
     .option('--client-key <file>', 'its private key (default: ROLLCALL_CLIENT_KEY)')
-    .option('--tls-server-name <name>', 'name in the certificate (default: ROLLCALL_TLS_SERVER_NAME)');
+    .option('--tls-server-name <name>', 'name in the certificate (default: ROLLCALL_TLS_SERVER_NAME)')
+    .optionsGroup('Options:');
 }
 
 /** An environment variable, without its prefix. Those of Consul's command line work, too. '' if it is not set. */

@@ -1,5 +1,6 @@
 /** Man pages from the definitions of the commands: rollcall(1), and one page for each command with its subcommands. */
-import type { Command } from 'commander';
+import type { Command, Option } from 'commander';
+import { connectionGroup } from '../common-options.ts';
 
 type Item = readonly [term: string, description: string];
 
@@ -43,6 +44,7 @@ export function manPages(program: Command, date: Date): Map<string, string> {
     ...program.commands.map((command) =>
       page(command, [
         ...section('COMMANDS', command.commands.flatMap(subcommand)),
+        ...section('CONNECTION OPTIONS', connectionOptionsOf(command)),
         ...section('SEE ALSO', ['.BR rollcall (1)']),
       ]),
     ),
@@ -82,8 +84,21 @@ function optionsOf(command: Command): string[] {
   const help = command.createHelp();
   return items([
     ...help.visibleArguments(command).map((one): Item => [one.name(), help.argumentDescription(one)]),
-    ...help.visibleOptions(command).map((one): Item => [one.flags, help.optionDescription(one)]),
+    ...help
+      .visibleOptions(command)
+      .filter((one) => !isForConnection(one))
+      .map((one): Item => [one.flags, help.optionDescription(one)]),
   ]);
+}
+
+function isForConnection(option: Option): boolean {
+  return option.helpGroupHeading === connectionGroup;
+}
+
+/** They are the same for all subcommands that use an agent, so a page lists them once. */
+function connectionOptionsOf({ options, commands }: Command): string[] {
+  const own = items(options.filter(isForConnection).map(({ flags, description }) => [flags, description]));
+  return [own, ...commands.map(connectionOptionsOf)].find((lines) => lines.length > 0) ?? [];
 }
 
 function section(title: string, lines: readonly string[]): string[] {
