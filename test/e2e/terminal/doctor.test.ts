@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { Diagnosis } from '../../../agent/doctor/finding.ts';
 import { rollcall as runHere } from '../../agent/cli/harness.ts';
 import { describeWithPeers } from '../../peers.ts';
-import { program, until } from '../agents.ts';
+import { program } from '../agents.ts';
 import { canCreateHosts, TestHost } from './test-host.ts';
 
 const rollcall = [process.execPath, program];
@@ -131,16 +131,26 @@ describeWithPeers('doctor', ['ip', 'nsenter', 'prlimit', 'faketime', 'strace'], 
       const host = hosts[1]!;
       const flags = await config({
         node_name: 'web',
+        data_dir: `${folder}/web`,
         advertise_addr: '10.99.1.2',
       });
-      void host.run(['prlimit', '--nofile=500', ...(await withClock('-95')), ...rollcall, 'agent', ...flags]);
+      const first = host.run([...rollcall, 'agent', ...flags]);
       await expectFindings(host, {}, /^critical servers: .*Set retry_join/);
-      for (const words of [
-        ['keyring', 'install', otherKey],
-        ['join', '10.99.1.1'],
-      ]) {
-        await until(words[0]!, async () => (await host.run([...rollcall, ...words])).exitCode === 0);
-      }
+      first.kill('SIGKILL');
+      await first;
+      // As on a host that was down while a key was removed.
+      await mkdir(`${folder}/web/local`, { recursive: true });
+      await writeFile(`${folder}/web/local/gossip.keyring`, JSON.stringify([key, otherKey]));
+      void host.run([
+        'prlimit',
+        '--nofile=500',
+        ...(await withClock('-95')),
+        ...rollcall,
+        'agent',
+        ...flags,
+        '--join',
+        '10.99.1.1',
+      ]);
       const { stdout } = await expectFindings(
         host,
         {},
