@@ -104,7 +104,7 @@ export class NodeIdCheck {
     return { holder: null };
   }
 
-  /** Asks one server, which asks the others. Rejects with NODE_ID_IN_USE. False when the server did not respond. */
+  /** Asks one server, which asks the others. Rejects with NODE_ID_IN_USE. False when the server did not respond in time. */
   async ask(server: Pick<Rpc, 'call'>): Promise<boolean> {
     const claim = this.#claim();
     this.#ownClaims.push(claim.runningMs);
@@ -112,6 +112,11 @@ export class NodeIdCheck {
     try {
       const params = { claim, forwarded: false };
       const { holder } = await server.call('node.claim', params, { timeoutMs: askTimeoutMs });
+      // A claim that had to wait, for example for a connection, made this agent seem younger than its copy.
+      if (holder !== null && this.#claim().runningMs - claim.runningMs > askTimeoutMs) {
+        this.askSoon();
+        return false;
+      }
       if (holder !== null) this.#giveUp(holder);
     } catch (error) {
       if (!isExpected(error)) throw error;

@@ -235,3 +235,16 @@ test('`stop` ends the wait of a server', async () => {
   check.stop();
   await expect(cluster.until(confirmed)).rejects.toMatchObject({ code: 'STOPPING' });
 });
+
+test('the original keeps its id when its claim waits for a connection while the copy gets older', async () => {
+  const cluster = new Cluster();
+  const original = cluster.start('original');
+  await cluster.clock.settleFor(3_000);
+  cluster.start('copy');
+  const call: Rpc['call'] = async (...request) => {
+    await new Promise<void>((resolve) => cluster.clock.after(6_000, resolve));
+    return cluster.server.call(...request);
+  };
+  expect(await cluster.until(original.check.ask({ call }))).toBe(false);
+  expect(original.holder).toBeNull();
+});
