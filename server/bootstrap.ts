@@ -10,7 +10,7 @@
  * After a crash at any point, each server that has stored the identity continues to send it.
  */
 
-import { isExpected, messageOf } from '../proto/errors.ts';
+import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
 import type { Logger } from '../proto/logger.ts';
 import type { Clock, Endpoint, Random, Timer } from '../proto/ports.ts';
 import type { ServerId } from '../proto/raft.ts';
@@ -68,9 +68,11 @@ export class Bootstrap {
     this.#timer = this.#ports.clock.after(0, () => void this.#run());
   }
 
-  stop(): void {
+  /** Resolves when nothing more is written. An error of the last write is already in the log. */
+  async stop(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
+    await this.#storing?.catch(() => {});
   }
 
   /** The fields of `bootstrap.status` that are known here. */
@@ -89,6 +91,7 @@ export class Bootstrap {
 
   /** Handles `bootstrap.take`: stores the first identity it gets and returns the cluster id of this server. */
   async acceptIdentity(identity: ClusterIdentity): Promise<{ clusterId: string }> {
+    if (this.#stopped) throw new ExpectedError('STOPPING');
     if (this.#ports.clusterIdentity() === null) await (this.#storing ?? this.#store(identity));
     return { clusterId: this.#ports.clusterIdentity()?.clusterId ?? '' };
   }

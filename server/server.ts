@@ -194,7 +194,7 @@ export class Server {
   /** Transfers leadership and stops. The server stays a voter. */
   async stop(): Promise<void> {
     if (this.#stopping.signal.aborted) return;
-    this.#bootstrap.stop();
+    await this.#bootstrap.stop();
     this.#stopGossip();
     const consensus = this.#consensus;
     if (consensus?.raftNode.isLeader) await this.#giveUpLeadership(consensus);
@@ -270,7 +270,7 @@ export class Server {
     try {
       await this.#enter(identity);
     } catch (error) {
-      this.#halt(error);
+      if (!isExpected(error, 'STOPPING')) this.#halt(error);
     }
   }
 

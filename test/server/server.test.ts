@@ -198,3 +198,16 @@ test('a server with a failed disk stops and reports the reason', async () => {
   await write(cluster, next, register('db'));
   await expect(write(cluster, leader, register('web'))).rejects.toMatchObject({ code: 'CANNOT_WRITE' });
 });
+
+test('a server that stops while it creates the cluster does not start Raft afterwards', async () => {
+  const cluster = new TestCluster('early stop');
+  const added = cluster.add({ expect: 1 });
+  await added.start();
+  cluster.updateGossip();
+  const { server } = added;
+  while (server.clusterId === '') await cluster.clock.settleFor(0.1);
+  expect(server.consensus).toBeNull();
+  await until(cluster, server.stop());
+  await cluster.settle(5_000);
+  expect(server.consensus?.raftNode.halted).toMatchObject({ code: 'STOPPING' });
+});
