@@ -64,7 +64,10 @@ async function service(request: ApiRequest, context: RouteContext): Promise<ApiR
   return context.catalog.respond(request, { of: 'service', name }, async (rows) => {
     const serialize = await checkSerializer(request, rows.checks, context);
     const checksByNode = new Map<string, CheckRow[]>();
-    for (const row of rows.checks) {
+    // As in Consul, the checks of the node come before those of the instance.
+    for (const row of rows.checks.toSorted(
+      (a, b) => Number(a.serviceId !== '') - Number(b.serviceId !== ''),
+    )) {
       const others = checksByNode.get(row.node);
       if (others === undefined) checksByNode.set(row.node, [row]);
       else others.push(row);

@@ -36,3 +36,14 @@ test('a regular expression that would take too long is rejected', async () => {
   expect(status).toBe(400);
   expect(text).toContain('the regular expression is too large');
 });
+
+test('the checks of the node come before those of the instance', async () => {
+  const api = await startApi();
+  const Checks = [{ CheckID: 'alive', ServiceID: 'shop' }, { CheckID: 'disk' }];
+  await api.request('/v1/catalog/register', {
+    json: { Node: 'a', Address: '10.0.0.1', Service: { Service: 'shop' }, Checks },
+  });
+  expect((await api.request('/v1/health/service/shop')).json()).toMatchObject([
+    { Checks: Checks.toReversed() },
+  ]);
+});
