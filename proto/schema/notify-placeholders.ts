@@ -5,6 +5,7 @@ export const notificationPlaceholders = [
   'summary',
   'time',
   'duration',
+  'context',
   'output',
   'members',
   'total',

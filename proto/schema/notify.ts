@@ -33,6 +33,8 @@ export interface RouteConfig {
   /** Null: never. */
   readonly repeatMs: number | null;
   readonly resolved: boolean;
+  /** False: every change of a flapping check is notified. */
+  readonly flapping: boolean;
   /** Who is told when nobody has acknowledged the problem after this time. */
   readonly escalation: { readonly afterMs: number; readonly receivers: readonly string[] } | null;
 }
@@ -110,6 +112,10 @@ const route = z.strictObject({
     .optional()
     .describe('Tell it again after this time while it lasts and nobody has acknowledged it. Default: never.'),
   resolved: z.boolean().optional().describe('Also tell when the problem is over. Default: true.'),
+  flapping: z
+    .boolean()
+    .optional()
+    .describe('Send one notification while a check is flapping, instead of one per change. Default: true.'),
   escalate_after: duration(1_000, '1s')
     .optional()
     .describe('If nobody has acknowledged the problem after this time, escalate_to is told.'),
@@ -202,6 +208,7 @@ function routeOf(given: Route): RouteConfig {
     groupIntervalMs: group === undefined ? 0 : ms(given.group_interval ?? '1m'),
     repeatMs: given.repeat === undefined ? null : ms(given.repeat),
     resolved: given.resolved ?? true,
+    flapping: given.flapping ?? true,
     escalation:
       after === undefined || to === undefined ? null : { afterMs: ms(after), receivers: listOf(to) },
   };

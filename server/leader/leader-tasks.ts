@@ -12,7 +12,6 @@ import type { Consensus } from '../consensus/consensus.ts';
 import type { GossipView } from '../gossip-view.ts';
 import { Heartbeat } from '../notify/heartbeat.ts';
 import { type NotifyPorts, NotifyTask } from '../notify/notify-task.ts';
-import type { OutageSettings } from '../notify/suppression/outage-guard.ts';
 import type { SoftState } from '../raft/ready.ts';
 import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import { CursorLeases } from './cursor-leases.ts';
@@ -28,7 +27,6 @@ export interface LeaderTasksLimits {
   readonly reconcile?: Partial<ReconcileLimits>;
   readonly autopilot?: Partial<AutopilotLimits>;
   readonly retention?: Partial<RetentionLimits>;
-  readonly outage?: Partial<OutageSettings>;
   /** Null or missing: access control is off. */
   readonly acl?: ServerAclConfig | null;
 }
@@ -105,7 +103,12 @@ export class LeaderTasks {
     });
     this.cursors = new CursorLeases({ ...common, state });
     this.linkKey = new LinkKey({ ...common, random: ports.random, state });
-    this.outageWatch = new OutageWatch({ ...common, events: consensus.events, state }, limits.outage);
+    this.outageWatch = new OutageWatch({
+      ...common,
+      events: consensus.events,
+      state,
+      settings: () => ports.notify.config()?.outage,
+    });
     this.retention = new Retention(
       { ...common, elapsedMs, events: () => fsm.state.events },
       limits.retention,

@@ -22,6 +22,8 @@ export interface OutageWatchPorts {
   readonly clock: Clock;
   readonly events: Pick<EventLog, 'last' | 'readRecent'>;
   state(): Readonly<State>;
+  /** The current configuration; undefined without `notify`. */
+  settings(): OutageSettings | undefined;
   propose(body: CommandBody): Promise<unknown>;
 }
 
@@ -36,7 +38,6 @@ const membersMax = 100;
 
 export class OutageWatch {
   readonly #ports: OutageWatchPorts;
-  readonly #settings: OutageSettings;
   #timer: Timer | null = null;
   /** Offset of the last event that was counted. */
   #position = 0;
@@ -44,9 +45,12 @@ export class OutageWatch {
   #failuresMs: number[] = [];
   #surveyedMs = 0;
 
-  constructor(ports: OutageWatchPorts, settings: Partial<OutageSettings> = {}) {
+  constructor(ports: OutageWatchPorts) {
     this.#ports = ports;
-    this.#settings = { ...outageDefaults, ...settings };
+  }
+
+  get #settings(): OutageSettings {
+    return this.#ports.settings() ?? outageDefaults;
   }
 
   start(): void {

@@ -11,37 +11,32 @@
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { NotifyConfig } from '../../proto/schema/notify.ts';
-import type { Draft, Incident, Now, ReceiverTraits } from './incidents/incident.ts';
+import type { HealthView } from './health-view.ts';
+import type { Draft } from './incidents/draft.ts';
+import type { Incident, ReceiverTraits } from './incidents/incident.ts';
 import { Incidents } from './incidents/incidents.ts';
-import { Routing, type Subject } from './incidents/routing.ts';
-import { type Problem, type Transition, transitionOf } from './incidents/transitions.ts';
-import type { Alert, DeliveryResult } from './notification.ts';
+import type { Lane } from './incidents/lane.ts';
+import type { Now } from './incidents/now.ts';
+import { Problems } from './incidents/problems.ts';
+import { digestOf, transitionOf } from './incidents/transitions.ts';
+import type { DeliveryResult } from './notification.ts';
 import { type Attempt, Outbox } from './outbox.ts';
 import {
   type FailedNotice,
+  incidentKey,
   type Notice,
   type Position,
   type ReceiverCounts,
   type RecentNotification,
+  type RecordBatch,
   RecordChanges,
   recordsOf,
   type SavedIncident,
   type SavedRecords,
 } from './records.ts';
-import type { Suppression } from './suppression/suppression.ts';
-
-/** The catalog, as notifications need it. */
-export interface HealthView {
-  describe(node: string, service: string, check: string): Subject;
-  /** The problem of a node or check, or how it ended; null when that is not known yet. */
-  stateOf(which: Pick<Alert, 'node' | 'check'>): Transition | null;
-  /** All problems, or those of one node. */
-  problems(node?: string): Iterable<Problem>;
-  suppressedBy(alert: Alert & { readonly incident: string }, wallMs: number): Suppression | null;
-}
 
 export interface CorePorts {
-  readonly config: Pick<NotifyConfig, 'routes'>;
+  readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
   readonly receivers: readonly ReceiverTraits[];
   readonly logId: string;
   readonly health: HealthView;
@@ -62,8 +57,8 @@ export class NotifyCore {
   readonly #failed = new Map<number, FailedNotice>();
   readonly #changes = new RecordChanges();
   readonly #touched = new Set<Incident>();
-  /** Made, but not saved yet. */
-  #drafted: Notice[] = [];
+  /** Sequence of the newest notice that is in Raft. Later ones must not be sent yet. */
+  #savedSequence = 0;
   #now: Now = { elapsedMs: 0, wallMs: 0 };
   #position: Position;
   #savedOffset: number;
@@ -80,18 +75,15 @@ export class NotifyCore {
     this.#savedMs = now.elapsedMs;
     this.#outboxes = new Map(ports.receivers.map(({ name }) => [name, new Outbox(ports.random)]));
     const byName = new Map(ports.receivers.map((receiver) => [receiver.name, receiver]));
-    const outbox = (name: string) => this.#outboxes.get(name);
     this.#incidents = new Incidents({
-      routing: new Routing(ports.config),
-      idPrefix: `${ports.logId.slice(0, 8)}-`,
-      describe: (...which) => ports.health.describe(...which),
-      suppressedBy: (alert, wallMs) => ports.health.suppressedBy(alert, wallMs),
-      traits: (name) => byName.get(name)!,
-      isOverloaded: (name) => this.#waiting(name) >= byName.get(name)!.waitingMax,
-      isWaiting: ({ receiver, lane }) =>
-        outbox(receiver)?.isWaiting(lane) === true ||
-        this.#drafted.some((notice) => notice.receiver === receiver && notice.lane === lane),
-      notify: (incident, draft) => this.#draft(incident, draft),
+      ...ports,
+      problems: new Problems(records, this.#changes),
+      incidentId: (problemId, lane) => this.#incidentId(problemId, lane),
+      isOverloaded: (name) => this.#outbox(name).count >= byName.get(name)!.waitingMax,
+      isWaiting: ({ receiver, lane }) => this.#outbox(receiver).isWaiting(lane.name),
+      notify: (incident, draft) => this.#notify(incident, draft),
+      refresh: (incident, draft) =>
+        this.#outbox(incident.receiver).refresh(this.#noticeOf(incident, draft, 0)),
       forget: (incident) => {
         this.#touched.delete(incident);
         if (incident.number > 0) this.#changes.remove(incidentKey(incident));
@@ -134,7 +126,7 @@ export class NotifyCore {
     this.#now = now;
     const { health } = this.#ports;
     if (toCompare === 'all') {
-      for (const open of this.#incidents.problems()) {
+      for (const open of this.#incidents.failing()) {
         const transition = health.stateOf(open);
         if (transition !== null && transition.kind !== 'problem') this.#incidents.apply(transition, now);
       }
@@ -147,11 +139,7 @@ export class NotifyCore {
   }
 
   /** The records to write to Raft; null when there is nothing to write. `saved` has to be called when that is done. */
-  run(now: Now): {
-    readonly put: Array<[string, unknown]>;
-    readonly remove: string[];
-    readonly notices: readonly Notice[];
-  } | null {
+  run(now: Now): readonly RecordBatch[] | null {
     this.#now = now;
     this.#incidents.run(now);
     const isOld = now.elapsedMs - this.#savedMs >= savePositionMs && this.offset !== this.#savedOffset;
@@ -162,18 +150,19 @@ export class NotifyCore {
     this.#isPositionNew = false;
     this.#savedOffset = this.offset;
     this.#savedMs = now.elapsedMs;
-    return { ...this.#changes.take(), notices: this.#drafted };
+    return this.#changes.take();
   }
 
-  /** The notices of `run` are in Raft, and can be sent. */
-  saved(notices: readonly Notice[]): void {
-    this.#drafted = this.#drafted.filter((notice) => !notices.includes(notice));
-    for (const notice of notices) this.#outboxes.get(notice.receiver)?.add(notice);
+  /** The records of `run` are in Raft, so its notices can be sent. `take`, `compare` and `run` must not be called in between. */
+  saved(): void {
+    this.#savedSequence = this.#position.sequence;
   }
 
   /** What to send now. */
   toSend(now: Now): Attempt[] {
-    const attempts = [...this.#outboxes.values()].flatMap((outbox) => outbox.take(now.elapsedMs));
+    const attempts = [...this.#outboxes.values()].flatMap((outbox) =>
+      outbox.take(now.elapsedMs, this.#savedSequence),
+    );
     return attempts.filter((attempt) => {
       if (!this.#isUnknown(attempt.notice)) return true;
       const reason = 'not sent, because the receiver never got the notification about its start';
@@ -189,7 +178,7 @@ export class NotifyCore {
     if (outcome === 'retry' || isRefresh) return;
     const { sequence, receiver, incident, number, kind } = notice;
     const detail = result.kind === 'delivered' ? result.detail : result.reason;
-    this.#changes.remove(noticeKey(sequence));
+    this.#changes.remove(noticeKey(sequence), unitOf(notice));
     const recent: RecentNotification = {
       ...{ sequence, receiver, incident, number, kind, title, detail },
       atMs: now.wallMs,
@@ -210,8 +199,7 @@ export class NotifyCore {
     for (const { notice } of failed) {
       this.#failed.delete(notice.sequence);
       this.#changes.remove(failedKey(notice.sequence));
-      this.#changes.put(noticeKey(notice.sequence), notice);
-      this.#drafted.push(notice);
+      this.#enqueue(notice);
     }
     return failed.length;
   }
@@ -229,7 +217,7 @@ export class NotifyCore {
     return [...this.#outboxes].map(([name, outbox]) => ({
       name,
       ...(this.#counts.get(name) ?? { delivered: 0, failed: 0 }),
-      waiting: this.#waiting(name),
+      waiting: outbox.count,
       oldestMs: outbox.oldestMs,
       openIncidents: this.#incidents.countOpen(name),
       reachable: !outbox.isUnreachable,
@@ -238,18 +226,21 @@ export class NotifyCore {
   }
 
   #load(records: SavedRecords): void {
-    const incidents = recordsOf<SavedIncident>(records, 'incident');
-    for (const saved of incidents) {
-      if (this.#outboxes.has(saved.receiver)) this.#incidents.restore(saved, this.#now);
-      // The receiver is no longer in the configuration.
-      else this.#changes.remove(incidentKey(saved));
-    }
     const notices = recordsOf<Notice>(records, 'notice').sort((a, b) => a.sequence - b.sequence);
     for (const notice of notices) {
       const outbox = this.#outboxes.get(notice.receiver);
       if (outbox === undefined) this.#changes.remove(noticeKey(notice.sequence));
       else outbox.add(notice);
     }
+    // The last leader may have stopped between two batches, before it wrote the position.
+    this.#savedSequence = Math.max(this.#position.sequence, notices.at(-1)?.sequence ?? 0);
+    this.#position = { ...this.#position, sequence: this.#savedSequence };
+    const incidents = recordsOf<SavedIncident>(records, 'incident');
+    // A receiver may have been removed from the configuration.
+    const isUsable = ({ receiver, members }: SavedIncident) =>
+      this.#outboxes.has(receiver) && members.length > 0;
+    for (const saved of incidents) if (!isUsable(saved)) this.#changes.remove(incidentKey(saved));
+    this.#incidents.restore(incidents.filter(isUsable), this.#now);
     const failed = recordsOf<FailedNotice>(records, 'failed').sort(
       (a, b) => a.notice.sequence - b.notice.sequence,
     );
@@ -260,19 +251,34 @@ export class NotifyCore {
     }
   }
 
-  #draft(incident: Incident, { isRefresh, ...content }: Draft): void {
-    const { id, receiver, lane, number } = incident;
-    const common = { ...content, receiver, lane, number, incident: id, createdMs: this.#now.wallMs };
-    if (isRefresh) {
-      this.#outboxes.get(receiver)?.add({ ...common, sequence: 0 }, true);
-      return;
-    }
+  /** A single problem has the same id for all receivers. One problem can open several other incidents, so those need a suffix. */
+  #incidentId(problemId: string, { kind, name }: Lane): string {
+    const id = `${this.#ports.logId.slice(0, 8)}-${problemId}`;
+    return kind === 'single' ? id : `${id}-${digestOf(`${name} ${this.#position.sequence}`)}`;
+  }
+
+  #notify(incident: Incident, draft: Draft): void {
     const sequence = this.#position.sequence + 1;
     this.#position = { ...this.#position, sequence };
-    const notice: Notice = { ...common, sequence };
     this.#touched.add(incident);
-    this.#drafted.push(notice);
-    this.#changes.put(noticeKey(notice.sequence), notice);
+    this.#enqueue(this.#noticeOf(incident, draft, sequence));
+  }
+
+  #noticeOf({ id, receiver, lane, number }: Incident, draft: Draft, sequence: number): Notice {
+    return {
+      ...draft,
+      sequence,
+      receiver,
+      lane: lane.name,
+      number,
+      incident: id,
+      createdMs: this.#now.wallMs,
+    };
+  }
+
+  #enqueue(notice: Notice): void {
+    this.#changes.put(noticeKey(notice.sequence), notice, unitOf(notice));
+    this.#outbox(notice.receiver).add(notice);
   }
 
   #fail(failed: FailedNotice): void {
@@ -303,13 +309,14 @@ export class NotifyCore {
     }
   }
 
-  #waiting(receiver: string): number {
-    return this.#outboxes.get(receiver)?.count ?? 0;
+  #outbox(receiver: string): Outbox {
+    return this.#outboxes.get(receiver)!;
   }
 }
 
-function incidentKey({ receiver, id }: Pick<SavedIncident, 'receiver' | 'id'>): string {
-  return `incident/${receiver}/${id}`;
+/** A notice is written together with its incident. */
+function unitOf({ receiver, incident }: Notice): string {
+  return incidentKey({ receiver, id: incident });
 }
 
 function noticeKey(sequence: number): string {

@@ -3,15 +3,37 @@
 import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
-import type { State } from '../fsm/state.ts';
-import type { HealthView } from './core.ts';
+import type { Outage, State } from '../fsm/state.ts';
 import type { Subject } from './incidents/routing.ts';
-import { type Problem, severityOf, type Transition } from './incidents/transitions.ts';
-import { suppressedBy } from './suppression/suppression.ts';
+import { digestOf, keyOf, type Problem, severityOf, type Transition } from './incidents/transitions.ts';
+import type { Alert } from './notification.ts';
+import { hasParent, nodeDependenciesKey } from './suppression/dependencies.ts';
+import { outageOf } from './suppression/outage-guard.ts';
+import { type Suppression, suppressedBy } from './suppression/suppression.ts';
+
+export interface HealthView {
+  describe(which: Pick<Alert, 'node' | 'service' | 'check'>): Subject;
+  /** The problem of a node or check, or how it ended; null when that is not known yet. */
+  stateOf(which: Pick<Alert, 'node' | 'check'>): Transition | null;
+  /** All problems, or those of one node. */
+  problems(node?: string): Iterable<Problem>;
+  suppressedBy(alert: Alert & { readonly incidents: readonly string[] }, wallMs: number): Suppression | null;
+  hasParent(alert: Alert): boolean;
+  outageOf(alert: Alert): Outage | null;
+  /** Metadata that nearly all of these nodes have and few others, as `name=value`. It may point to the cause. */
+  commonMeta(nodes: ReadonlySet<string>): readonly string[];
+}
+
+/** Fewer nodes often have something in common by chance. */
+const commonNodesMin = 3;
+const commonShare = 0.8;
 
 export function healthView(state: () => Readonly<State>): HealthView {
   return {
-    describe: (node, service, check) => describe(state(), node, service, check),
+    hasParent: (alert) => hasParent(state().catalog, alert),
+    outageOf: (alert) => outageOf(state(), alert),
+    commonMeta: (nodes) => (nodes.size < commonNodesMin ? [] : commonMeta(state(), nodes)),
+    describe: ({ node, service, check }) => describe(state(), node, service, check),
     stateOf: ({ node, check }) => stateOf(state(), node, check),
     suppressedBy: (alert, wallMs) => suppressedBy(state(), alert, wallMs),
     problems: function* (node) {
@@ -37,6 +59,21 @@ function describe({ catalog }: Readonly<State>, node: string, serviceId: string,
     labels: textsOf(labelsOf(checkRow)),
     meta: { ...nodeRow?.meta, ...service?.meta },
   };
+}
+
+function commonMeta({ catalog }: Readonly<State>, nodes: ReadonlySet<string>): string[] {
+  const counts = new Map<string, { all: number; failing: number }>();
+  for (const { name, meta } of catalog.nodes()) {
+    for (const [key, value] of Object.entries(meta ?? {})) {
+      if (value === '' || key === nodeDependenciesKey) continue;
+      const pair = `${key}=${value}`;
+      const { all, failing } = counts.get(pair) ?? { all: 0, failing: 0 };
+      counts.set(pair, { all: all + 1, failing: failing + (nodes.has(name) ? 1 : 0) });
+    }
+  }
+  return [...counts]
+    .filter(([, { all, failing }]) => failing >= commonShare * Math.max(all, nodes.size))
+    .map(([pair]) => pair);
 }
 
 function stateOf(state: Readonly<State>, node: string, check: string): Transition | null {
@@ -74,7 +111,7 @@ function failedNode({ nodeExits, events }: Readonly<State>, { name }: NodeRow): 
   return {
     ...{ kind: 'problem', node: name, service: '', check: '', status: 'failed', output: '', offset },
     atMs: exit?.endedMs[0] ?? events.timeMs,
-    id: exit?.offset ? `${offset}` : `${offset}-${name}`,
+    id: exit?.offset ? `${offset}` : `${offset}-${digestOf(name)}`,
   };
 }
 
@@ -92,7 +129,7 @@ function failedCheck({ events }: Readonly<State>, row: CheckRow): Problem {
     output,
     atMs,
     offset,
-    id: `${offset}-${node}-${check}`,
+    id: `${offset}-${digestOf(keyOf({ node, check }))}`,
   };
 }
 

@@ -27,6 +27,8 @@ export type NotificationKind =
   | 'firing'
   /** The problem lasts, and `repeat` has passed. */
   | 'repeat'
+  /** Some problems of a group have ended, and others last. `alerts` has those that ended. */
+  | 'partly_resolved'
   | 'resolved'
   /** A check changes its status too often. */
   | 'flapping'
@@ -64,6 +66,8 @@ export interface Notification {
   readonly total: number;
   /** Who has acknowledged it, or what an outage concerns, such as `datacenter dc1`. */
   readonly note?: string;
+  /** Lines about the cause, or about what still fails. */
+  readonly context?: string;
   /** Address of the page about it; '' if `page_url` is not set. */
   readonly url: string;
   /** Address that acknowledges the incident; '' if `page_url` is not set or there is nothing to acknowledge. */

@@ -1,4 +1,6 @@
 /** Reads the event log, writes the decisions of `core.ts` to Raft and sends the notifications, with one configuration and in one term. */
+
+import { setMaxListeners } from 'node:events';
 import { isExpected } from '../../proto/errors.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
@@ -10,9 +12,11 @@ import type { EventLog } from '../events/event-log.ts';
 import type { State } from '../fsm/state.ts';
 import { NotifyCore } from './core.ts';
 import { healthView } from './health-view.ts';
-import type { Now, ReceiverTraits } from './incidents/incident.ts';
+import type { ReceiverTraits } from './incidents/incident.ts';
+import type { Now } from './incidents/now.ts';
 import type { Receiver } from './notification.ts';
 import type { Attempt } from './outbox.ts';
+import type { RecordBatch } from './records.ts';
 import { notificationOf } from './text/render.ts';
 
 export interface NotifyRunPorts {
@@ -58,6 +62,8 @@ export class NotifyRun {
     this.#config = config;
     this.#skipsEvents = skipsEvents;
     this.#wake = new Notifier(ports.clock);
+    // Each open request listens to it, and the outboxes limit their number.
+    setMaxListeners(0, this.#stopped.signal);
   }
 
   /** Null until the state of the last leader was read. */
@@ -100,7 +106,8 @@ export class NotifyRun {
     let core = this.#load();
     while (!signal.aborted) {
       this.#core = core;
-      if (await this.#read(core)) this.#ending ??= 'reload';
+      // After a restore, this core lacks the restored incidents and would notify their problems again.
+      if (this.#ending === null && (await this.#read(core))) this.#ending ??= 'reload';
       const hasSaved = await this.#save(core);
       if (signal.aborted) return;
       if (this.#ending === null) this.#sendAll(core);
@@ -110,7 +117,6 @@ export class NotifyRun {
         core = this.#load();
         continue;
       }
-      // If nothing was saved, nothing was awaited since the events were read, and no wake-up is missed.
       if (!hasSaved) await this.#wait(core);
     }
   }
@@ -177,22 +183,25 @@ export class NotifyRun {
 
   /** Returns false when there was nothing to save. */
   async #save(core: NotifyCore): Promise<boolean> {
-    const changes = core.run(this.#now());
-    if (changes === null) return false;
-    const { notices, ...records } = changes;
+    const batches = core.run(this.#now());
+    if (batches === null) return false;
+    for (const batch of batches) await this.#write(batch);
+    core.saved();
+    return true;
+  }
+
+  async #write(batch: RecordBatch): Promise<void> {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       try {
-        await this.#ports.propose({ kind: 'notify.save', v: 1, ...records });
-        core.saved(notices);
-        return true;
+        await this.#ports.propose({ kind: 'notify.save', v: 1, ...batch });
+        return;
       } catch (error) {
         // During an upgrade, some servers do not know this command yet.
         if (!isExpected(error, 'BUSY')) throw error;
         await sleep(this.#ports.clock, retryMs, signal);
       }
     }
-    return true;
   }
 
   #sendAll(core: NotifyCore): void {
@@ -217,6 +226,7 @@ export class NotifyRun {
   }
 
   async #wait(core: NotifyCore): Promise<void> {
+    if (this.#ending === null && core.offset < this.#ports.events.last) return;
     const now = this.#now();
     const waitMs = this.#ending === null ? core.dueMs(now) - now.elapsedMs : retryMs;
     // At least 1 ms, because the time of the cluster has no fractions.
@@ -230,6 +240,7 @@ export class NotifyRun {
 
 function traitsOf({ name, type }: ReceiverConfig, receiver: Receiver): ReceiverTraits {
   const { refreshMs = null, refreshResolvedMs = 0, ungrouped = false } = receiver;
-  const waitingMax = toPeople.has(type) ? waitingForPeopleMax : waitingForProgramsMax;
-  return { name, refreshMs, refreshResolvedMs, ungrouped, waitingMax };
+  const isForPeople = toPeople.has(type);
+  const waitingMax = isForPeople ? waitingForPeopleMax : waitingForProgramsMax;
+  return { name, refreshMs, refreshResolvedMs, ungrouped, isForPeople, waitingMax };
 }

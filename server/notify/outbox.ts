@@ -1,8 +1,8 @@
 /**
  * Notices that wait to be delivered, for one receiver. Those of one lane are sent in order, the others do not wait for them.
  *
- * A notice that failed is sent again with back-off. After several failures without a success in between, the receiver counts as
- * unreachable: then one notice at a time is tried, and after the first success all others follow.
+ * A notice that failed is sent again with back-off. When notices of many lanes fail without a success in between, the receiver is
+ * probed with one notice at a time. After the first success all others follow.
  */
 import type { DeliveryResult } from './notification.ts';
 import type { Notice } from './records.ts';
@@ -22,9 +22,9 @@ interface Waiting extends Attempt {
 
 /** Requests to one receiver at the same time. */
 const sendingMax = 8;
-const retryMs = { first: 1_000, max: 300_000 };
-/** Back-off of a receiver that is unreachable. */
-const probeMs = { first: 1_000, max: 60_000 };
+const retryMs = { first: 1_000, max: 60_000 };
+/** Limit of the back-off while the receiver accepts other notices. Otherwise one with bad luck would wait for minutes. */
+const workingRetryMsMax = 4_000;
 const unreachableAfter = 10;
 
 export type Outcome = 'delivered' | 'failed' | 'retry';
@@ -37,9 +37,15 @@ export class Outbox {
   #sending = 0;
   /** Failed attempts since the last success. */
   #failures = 0;
-  /** No attempt before this time of the cluster. */
-  #pausedUntilMs = 0;
+  /** Their lanes; at most `sendingMax`. */
+  readonly #failedLanes = new Set<string>();
+  /** Cluster time of the next attempt while the receiver is unreachable. */
+  #probeAtMs = 0;
+  /** Cluster time at which `Retry-After` ends. */
+  #retryAfterMs = 0;
   #lastError = '';
+  /** Cluster time of the newest success. */
+  #succeededMs = Number.NEGATIVE_INFINITY;
 
   constructor(random: () => number) {
     this.#random = random;
@@ -59,6 +65,11 @@ export class Outbox {
     return this.#failures >= unreachableAfter;
   }
 
+  /** A few notices that always fail must not slow down the others, so they only have their own back-off. */
+  get #isProbing(): boolean {
+    return this.isUnreachable && this.#failedLanes.size >= sendingMax;
+  }
+
   /** Unix milliseconds of the oldest notice; null when none waits. */
   get oldestMs(): number | null {
     const times = [...this.#lanes.values()].map(([first]) => first!.notice.createdMs);
@@ -69,20 +80,30 @@ export class Outbox {
     return this.#lanes.has(lane);
   }
 
-  add(notice: Notice, isRefresh = false): void {
+  add(notice: Notice): void {
+    this.#add(notice, false);
+  }
+
+  /** See `Attempt.isRefresh`. */
+  refresh(notice: Notice): void {
+    this.#add(notice, true);
+  }
+
+  #add(notice: Notice, isRefresh: boolean): void {
     const lane = this.#lanes.get(notice.lane) ?? [];
     this.#lanes.set(notice.lane, lane);
     lane.push({ notice, isRefresh, attempts: 0, notBeforeMs: 0, isSending: false });
     this.#count += 1;
   }
 
-  /** The notices to send now; each has to be answered with `settle`. */
-  take(nowMs: number): Attempt[] {
+  /** The notices to send now, up to the sequence `savedSequence`; each has to be answered with `settle`. */
+  take(nowMs: number, savedSequence: number): Attempt[] {
     const taken: Attempt[] = [];
-    const max = this.isUnreachable ? 1 : sendingMax;
+    const max = this.#isProbing ? 1 : sendingMax;
     if (nowMs < this.#pausedUntilMs || this.#sending >= max) return taken;
     for (const [first] of this.#lanes.values()) {
       if (first === undefined || first.isSending || nowMs < first.notBeforeMs) continue;
+      if (first.notice.sequence > savedSequence) continue;
       first.isSending = true;
       this.#sending += 1;
       taken.push(first);
@@ -99,11 +120,16 @@ export class Outbox {
     this.#sending -= 1;
     if (result.kind === 'retry') {
       this.#retry(first, result, nowMs);
+      // The other lanes come first, because the receiver may refuse only this notice.
+      this.#lanes.delete(notice.lane);
+      this.#lanes.set(notice.lane, lane);
       if (!first.isRefresh) return 'retry';
     } else {
       // A rejection is an answer: the receiver is reachable.
       this.#failures = 0;
-      this.#pausedUntilMs = 0;
+      this.#succeededMs = nowMs;
+      this.#failedLanes.clear();
+      this.#probeAtMs = 0;
       this.#lastError = result.kind === 'rejected' ? result.reason : '';
     }
     this.#remove(lane, notice.lane);
@@ -112,7 +138,7 @@ export class Outbox {
 
   /** When `take` may return something, in time of the cluster. */
   dueMs(nowMs: number): number {
-    if (this.#count === 0 || this.#sending >= (this.isUnreachable ? 1 : sendingMax))
+    if (this.#count === 0 || this.#sending >= (this.#isProbing ? 1 : sendingMax))
       return Number.POSITIVE_INFINITY;
     if (this.#pausedUntilMs > nowMs) return this.#pausedUntilMs;
     let due = Number.POSITIVE_INFINITY;
@@ -122,6 +148,10 @@ export class Outbox {
     return due;
   }
 
+  get #pausedUntilMs(): number {
+    return Math.max(this.#probeAtMs, this.#retryAfterMs);
+  }
+
   #retry(
     waiting: Waiting,
     { reason, afterMs }: Extract<DeliveryResult, { kind: 'retry' }>,
@@ -129,20 +159,23 @@ export class Outbox {
   ): void {
     waiting.attempts += 1;
     this.#failures += 1;
+    if (this.#failedLanes.size < sendingMax) this.#failedLanes.add(waiting.notice.lane);
     this.#lastError = reason;
-    waiting.notBeforeMs = nowMs + this.#backOff(retryMs, waiting.attempts);
+    const isWorking = nowMs - this.#succeededMs < retryMs.max;
+    waiting.notBeforeMs =
+      nowMs + this.#backOff(waiting.attempts, isWorking ? workingRetryMsMax : retryMs.max);
     // What the receiver asks for is meant for all requests.
-    if (afterMs !== undefined) this.#pausedUntilMs = nowMs + afterMs;
-    if (!this.isUnreachable) return;
-    const pauseMs = this.#backOff(probeMs, this.#failures - unreachableAfter + 1);
-    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + pauseMs);
+    if (afterMs !== undefined) this.#retryAfterMs = nowMs + afterMs;
+    if (!this.#isProbing) return;
+    const pauseMs = this.#backOff(this.#failures - unreachableAfter + 1);
+    this.#probeAtMs = nowMs + pauseMs;
     // The pause of the receiver replaces those of its notices.
     waiting.notBeforeMs = 0;
   }
 
   /** Doubles with each attempt; between half of it and all of it, so that not everything is sent at the same moment. */
-  #backOff({ first, max }: typeof retryMs, attempts: number): number {
-    return Math.min(max, first * 2 ** Math.min(attempts - 1, 20)) * (0.5 + this.#random() / 2);
+  #backOff(attempts: number, maxMs = retryMs.max): number {
+    return Math.min(maxMs, retryMs.first * 2 ** Math.min(attempts - 1, 20)) * (0.5 + this.#random() / 2);
   }
 
   #remove(lane: Waiting[], name: string): void {

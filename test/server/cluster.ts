@@ -25,8 +25,8 @@ export class TestCluster {
   readonly random: SeededRandom;
   readonly network: VirtualNetwork;
   readonly servers: TestServer[] = [];
-  /** For all servers. Default: no notifications. */
-  notify: NotifyPorts | undefined;
+  /** Called with the clock of each server process. Default: no notifications. */
+  notify: ((process: Clock) => NotifyPorts) | undefined;
 
   constructor(seed: string) {
     this.random = new SeededRandom(seed);
@@ -207,7 +207,7 @@ export class TestServer {
       gossip: this.gossip,
       logger: silent,
       transport: (host) => this.#transport(host, process),
-      ...(this.#cluster.notify !== undefined && { notify: this.#cluster.notify }),
+      ...(this.#cluster.notify !== undefined && { notify: this.#cluster.notify(process) }),
       defer: queueMicrotask,
       onHalt: (error) => {
         this.halted = error;

@@ -50,7 +50,6 @@ export async function startServer(
       expect: config.bootstrapExpect,
       consensus: { tickMs: tickMs * config.raftMultiplier },
       reconcile: { reconnectTimeoutMs: config.reconnectTimeoutMs },
-      ...(config.notify !== null && { outage: config.notify.outage }),
       retention: { eventsMax: config.eventsKeptMax, ageMs: config.eventsKeptMs },
       acl: config.acl && {
         defaultPolicy: config.acl.defaultPolicy,

@@ -1,274 +1,43 @@
 /**
  * One incident of one receiver: a problem, or all problems of a group.
  *
- *     problem ──▶ lasts for `delay` ──▶ not silenced ──▶ `group_wait` ──▶ firing ──▶ … repeat … ──▶ resolved
+ *     problem ──▶ lasts for `delay` ──▶ not suppressed ──▶ `group_wait` ──▶ firing ──▶ … repeat … ──▶ resolved
  */
-import type { Severity } from '../../../proto/schema/notify.ts';
-import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
+import type { Alert, NotificationKind } from '../notification.ts';
 import type { SavedIncident } from '../records.ts';
 import type { Suppression } from '../suppression/suppression.ts';
+import { causeText, stillFailingText } from '../text/context-text.ts';
+import { type Draft, draftOf, savedMembers } from './draft.ts';
+import { groupTimesOf, type Lane } from './lane.ts';
+import { type Member, recheckMs } from './member.ts';
+import { earliest, type Now, never } from './now.ts';
 import type { Target } from './routing.ts';
-
-/** The time of the cluster for deadlines, and Unix milliseconds for people. */
-export interface Now {
-  readonly elapsedMs: number;
-  readonly wallMs: number;
-}
-
-/** A notification that has to be made. */
-export interface Draft {
-  readonly kind: NotificationKind;
-  readonly severity: Severity;
-  readonly alerts: readonly Alert[];
-  readonly total: number;
-  /** See `Notification`. */
-  readonly note?: string;
-  /** The newest notification again, for a receiver that forgets what it is not told again. */
-  readonly isRefresh: boolean;
-}
 
 /** See `Receiver`. */
 export interface ReceiverTraits {
   readonly name: string;
-  /** Null: it forgets nothing. */
+  /** Null: the receiver needs no refresh. */
   readonly refreshMs: number | null;
   readonly refreshResolvedMs: number;
   readonly ungrouped: boolean;
-  /** When more notifications wait, new problems are told together. */
+  /** People read its messages, so the problems of a burst are sent together. */
+  readonly isForPeople: boolean;
+  /** When more notifications wait, new problems are sent together. */
   readonly waitingMax: number;
 }
 
 export interface IncidentPorts {
-  suppressedBy(alert: Alert & { readonly incident: string }, wallMs: number): Suppression | null;
-  /** Whether an earlier notification of this incident waits to be delivered. */
+  suppressedBy(alert: Alert, wallMs: number): Suppression | null;
+  /** Node metadata that distinguishes these nodes from the others, as `name=value`. */
+  commonMeta(nodes: ReadonlySet<string>): readonly string[];
+  /** See `Burst.holdsUntilMs`. */
+  burstHoldsUntilMs(openedMs: number): number;
+  /** Whether an earlier notification of its lane is not delivered yet. */
   isWaiting(incident: Incident): boolean;
   /** Called after `incident.number` was raised. */
   notify(incident: Incident, draft: Draft): void;
-}
-
-/** A node or check of an incident. */
-interface Member {
-  alert: Alert;
-  severity: Severity;
-  /** The worst severity that a notification has told; null before the first. */
-  told: Severity | null;
-  /** Time of the cluster from which on it may be told. */
-  readyMs: number;
-  /** Why it was or is not told. */
-  hold: { readonly kind: Suppression['kind']; readonly isOver: boolean } | null;
-}
-
-/** How often a suppressed problem is checked again. */
-const recheckMs = 5_000;
-/** After the cause has recovered, what depends on it has this time to recover too. */
-const afterCauseMs = 30_000;
-/** Length of an output in a notification about one problem, and about many. */
-const outputLengthMax = 2_000;
-const groupedOutputLengthMax = 200;
-
-export class Incident {
-  readonly id: string;
-  readonly receiver: string;
-  /** The check, node or group; one open incident for each. Notifications of a lane are sent one after the other. */
-  readonly lane: string;
-  readonly target: Target;
-  readonly traits: ReceiverTraits;
-  /** By key of the node or check. */
-  readonly members = new Map<string, Member>();
-  /** Number of the newest notification; 0 before the first. */
-  number = 0;
-  /** When the newest notification was made, and when it was last sent again, in time of the cluster. */
-  #notifiedMs = 0;
-  #refreshedMs = 0;
-  /** Whether the end was told. */
-  #hasEnded = false;
-  #isClosed = false;
-
-  constructor(fields: Pick<Incident, 'id' | 'lane' | 'target' | 'traits'>) {
-    this.id = fields.id;
-    this.receiver = fields.traits.name;
-    this.lane = fields.lane;
-    this.target = fields.target;
-    this.traits = fields.traits;
-  }
-
-  /** All problems have ended. */
-  get isOver(): boolean {
-    return this.#active().length === 0;
-  }
-
-  /** There is nothing more to tell. */
-  get isClosed(): boolean {
-    return this.#isClosed;
-  }
-
-  /** Continues what an earlier leader has saved. */
-  restore(saved: SavedIncident, keyOf: (alert: Alert) => string, { elapsedMs }: Now): void {
-    this.number = saved.number;
-    this.#notifiedMs = Math.min(saved.notifiedMs, elapsedMs);
-    // The receiver may have forgotten it in the meantime.
-    this.#refreshedMs = Number.NEGATIVE_INFINITY;
-    for (const member of saved.members) {
-      this.members.set(keyOf(member.alert), { ...member, readyMs: elapsedMs, hold: null });
-    }
-    this.#hasEnded = this.isOver;
-  }
-
-  save(): SavedIncident {
-    const { id, receiver, lane, number } = this;
-    const members = [...this.members.values()].map(({ alert, severity, told }) => ({
-      alert,
-      severity,
-      told,
-    }));
-    return { id, receiver, lane, number, notifiedMs: this.#notifiedMs, members };
-  }
-
-  /** A new problem, or another status of a known one. */
-  add(key: string, alert: Alert, severity: Severity, now: Now): void {
-    const known = this.members.get(key);
-    if (known !== undefined && known.alert.resolvedMs === null) {
-      const { sinceMs, offset } = known.alert;
-      known.alert = { ...alert, sinceMs, offset };
-      known.severity = severity;
-      return;
-    }
-    const ageMs = Math.max(0, now.wallMs - alert.sinceMs);
-    const readyMs = now.elapsedMs - ageMs + this.target.delayMs;
-    this.members.set(key, { alert, severity, told: null, readyMs, hold: null });
-  }
-
-  /** Nobody is told about a problem that was shorter than `delay`, or that was suppressed. */
-  end(key: string, { status, output, atMs }: ProblemEnd, now: Now, ports: IncidentPorts): void {
-    const member = this.members.get(key);
-    if (member === undefined || member.alert.resolvedMs !== null) return;
-    const resolvedMs = Math.max(atMs, member.alert.sinceMs);
-    if (this.#wasMissed(member, resolvedMs, now, ports)) this.#notify('firing', [member], now, ports);
-    if (member.told === null) this.members.delete(key);
-    else member.alert = { ...member.alert, status, output: output || member.alert.output, resolvedMs };
-  }
-
-  /** Tells who takes care of it, if somebody was told and nothing else is left to do. */
-  acknowledge(by: string, now: Now, ports: IncidentPorts): void {
-    const known = this.#active().filter(({ told }) => told !== null);
-    const isTaken = known.every((member) => this.#suppression(member, now, ports)?.kind === 'acknowledged');
-    if (known.length > 0 && isTaken) this.#notify('acknowledged', known, now, ports, by);
-  }
-
-  #suppression({ alert }: Member, { wallMs }: Now, ports: IncidentPorts): Suppression | null {
-    return ports.suppressedBy({ ...alert, incident: this.id }, wallMs);
-  }
-
-  /** Makes the notification that is due. Returns when to look again, in time of the cluster. */
-  look(now: Now, ports: IncidentPorts): number {
-    const active = this.#active();
-    if (active.length === 0) return this.#lookAtEnd(now, ports);
-    const { elapsedMs } = now;
-    const untold = active.filter(isUntold);
-    const ready = untold.filter((member) => member.readyMs <= elapsedMs && !this.#isHeld(member, now, ports));
-    const known = active.filter(({ told }) => told !== null);
-    const tellMs = ready.length === 0 ? Number.POSITIVE_INFINITY : this.#nextFiringMs(ready);
-    if (tellMs <= elapsedMs) {
-      this.#notify('firing', [...new Set([...ready, ...known])], now, ports);
-    } else if (this.#repeatMs <= elapsedMs && !ports.isWaiting(this)) {
-      const isHeld = known.every((member) => this.#suppression(member, now, ports) !== null);
-      if (!isHeld) this.#notify('repeat', known, now, ports);
-    }
-    this.#refresh('firing', known, now, ports);
-    const waiting = untold.filter((member) => isUntold(member) && !ready.includes(member));
-    const next = Math.min(
-      ...waiting.map(({ readyMs }) => readyMs),
-      tellMs > elapsedMs ? tellMs : Number.POSITIVE_INFINITY,
-      this.#repeatMs,
-      this.#refreshDueMs,
-    );
-    return next <= elapsedMs ? elapsedMs + recheckMs : next;
-  }
-
-  get #repeatMs(): number {
-    const { repeatMs } = this.target;
-    return repeatMs === null || this.number === 0 ? Number.POSITIVE_INFINITY : this.#notifiedMs + repeatMs;
-  }
-
-  get #refreshDueMs(): number {
-    const { refreshMs } = this.traits;
-    return refreshMs === null || this.number === 0 ? Number.POSITIVE_INFINITY : this.#refreshedMs + refreshMs;
-  }
-
-  #nextFiringMs(ready: readonly Member[]): number {
-    const { groupWaitMs, groupIntervalMs } = this.target;
-    if (this.number > 0) return this.#notifiedMs + groupIntervalMs;
-    return Math.min(...ready.map(({ readyMs }) => readyMs)) + groupWaitMs;
-  }
-
-  #active(): Member[] {
-    return [...this.members.values()].filter(({ alert }) => alert.resolvedMs === null);
-  }
-
-  /** The problem lasted long enough, but was over before this leader could tell it, for example while there was no quorum. */
-  #wasMissed(member: Member, resolvedMs: number, now: Now, ports: IncidentPorts): boolean {
-    const { told, hold, alert } = member;
-    const { delayMs, groupWaitMs, escalatesAfterMs } = this.target;
-    if (told !== null || hold !== null || this.number > 0 || escalatesAfterMs > 0) return false;
-    const isLongEnough = resolvedMs - alert.sinceMs >= delayMs + groupWaitMs;
-    return isLongEnough && this.#suppression(member, now, ports) === null;
-  }
-
-  #isHeld(member: Member, now: Now, ports: IncidentPorts): boolean {
-    const { elapsedMs } = now;
-    const suppression = this.#suppression(member, now, ports);
-    // Somebody has acknowledged the warning, and now it is critical.
-    const isWorse = suppression?.kind === 'acknowledged' && member.told !== null;
-    if (suppression !== null && !isWorse) {
-      member.hold = { kind: suppression.kind, isOver: false };
-      member.readyMs = elapsedMs + recheckMs;
-      return true;
-    }
-    const { hold } = member;
-    if (hold === null || hold.isOver) return false;
-    member.hold = { ...hold, isOver: true };
-    const waitMs = Math.max(hold.kind === 'dependency' ? afterCauseMs : 0, this.target.escalatesAfterMs);
-    member.readyMs = elapsedMs + waitMs;
-    return waitMs > 0;
-  }
-
-  #lookAtEnd(now: Now, ports: IncidentPorts): number {
-    const members = [...this.members.values()];
-    const isTold = this.number > 0 && this.target.resolved;
-    if (isTold && !this.#hasEnded) this.#notify('resolved', members, now, ports);
-    else if (isTold) this.#refresh('resolved', members, now, ports);
-    this.#hasEnded = true;
-    this.#isClosed = !isTold || now.elapsedMs >= this.#notifiedMs + this.traits.refreshResolvedMs;
-    return this.#isClosed
-      ? Number.POSITIVE_INFINITY
-      : Math.max(this.#refreshDueMs, now.elapsedMs + recheckMs);
-  }
-
-  /** Sends the newest notification again, to a receiver that forgets it. */
-  #refresh(
-    kind: NotificationKind,
-    members: readonly Member[],
-    { elapsedMs }: Now,
-    ports: IncidentPorts,
-  ): void {
-    if (this.#refreshDueMs > elapsedMs || members.length === 0 || ports.isWaiting(this)) return;
-    this.#refreshedMs = elapsedMs;
-    ports.notify(this, { ...draftOf(kind, members), isRefresh: true });
-  }
-
-  #notify(
-    kind: NotificationKind,
-    members: readonly Member[],
-    { elapsedMs }: Now,
-    ports: IncidentPorts,
-    note?: string,
-  ): void {
-    for (const member of members) member.told = member.told === 'critical' ? 'critical' : member.severity;
-    this.number += 1;
-    this.#notifiedMs = elapsedMs;
-    this.#refreshedMs = elapsedMs;
-    ports.notify(this, { ...draftOf(kind, members), ...(note !== undefined && { note }) });
-  }
+  /** Sends the current state under the key of the newest notification. */
+  refresh(incident: Incident, draft: Draft): void;
 }
 
 export interface ProblemEnd {
@@ -279,17 +48,272 @@ export interface ProblemEnd {
   readonly atMs: number;
 }
 
-/** Not mentioned yet, or worse since. */
-function isUntold({ told, severity }: Member): boolean {
-  return told === null || (told === 'warning' && severity === 'critical');
+interface IncidentFields extends Pick<Incident, 'id' | 'lane' | 'traits'> {
+  readonly target: Target;
+  /** Cluster time at which it was opened, if that was during a burst. */
+  readonly burstMs: number | null;
 }
 
-function draftOf(kind: NotificationKind, members: readonly Member[]): Draft {
-  const lengthMax = members.length === 1 ? outputLengthMax : groupedOutputLengthMax;
-  const alerts = members
-    .slice(0, alertsMax)
-    .map(({ alert }) => ({ ...alert, output: alert.output.slice(0, lengthMax) }));
-  // Not that of the catalog: all notifications about a problem that did not become worse have the same severity.
-  const severity = members.some(({ told }) => told === 'critical') ? 'critical' : 'warning';
-  return { kind, severity, alerts, total: members.length, isRefresh: false };
+/** While members keep recovering, `partly_resolved` waits for at most this number of `group_interval`s. */
+const recoveryIntervalsMax = 5;
+
+/** All times are cluster time. */
+export class Incident {
+  readonly id: string;
+  readonly lane: Lane;
+  readonly traits: ReceiverTraits;
+  /** By key of the node or check. A recovered member stays until its recovery was notified. */
+  readonly members = new Map<string, Member>();
+  readonly #ports: IncidentPorts;
+  readonly #times: Pick<Target, 'groupWaitMs' | 'groupIntervalMs'>;
+  readonly #burstMs: number | null;
+  #number = 0;
+  #notifiedMs = 0;
+  #refreshedMs = 0;
+  /** The first and the newest recovery that were not notified. */
+  #recoveries: { readonly firstMs: number; readonly lastMs: number } | null = null;
+  #hasEnded = false;
+
+  constructor({ id, lane, traits, target, burstMs }: IncidentFields, ports: IncidentPorts) {
+    this.id = id;
+    this.lane = lane;
+    this.traits = traits;
+    this.#ports = ports;
+    this.#times = groupTimesOf(lane, target);
+    this.#burstMs = burstMs;
+  }
+
+  get receiver(): string {
+    return this.traits.name;
+  }
+
+  /** Number of the newest notification; 0 before the first. */
+  get number(): number {
+    return this.#number;
+  }
+
+  /** It makes no further notifications, only refreshes. Members that are still active need another incident. */
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  get hasActiveMembers(): boolean {
+    for (const { isActive } of this.members.values()) if (isActive) return true;
+    return false;
+  }
+
+  /** Continues an incident of an earlier leader. Its members have to be added before. */
+  restore(saved: SavedIncident, { elapsedMs }: Now): void {
+    this.#number = saved.number;
+    this.#notifiedMs = Math.min(saved.notifiedMs, elapsedMs);
+    // The receiver may have restarted in the meantime.
+    this.#refreshedMs = -never;
+    this.#hasEnded = saved.hasEnded ?? !this.hasActiveMembers;
+    if (this.#recovered().length > 0) this.#recoveries = { firstMs: elapsedMs, lastMs: elapsedMs };
+  }
+
+  /** Without the members that wait: the next leader gets them from the open problems. */
+  save(): SavedIncident {
+    const { id, receiver, number, hasEnded } = this;
+    const { name: lane, kind, scope = '' } = this.lane;
+    const members = savedMembers(this.#where(({ notified, isActive }) => notified !== null || !isActive));
+    return { id, receiver, lane, kind, scope, number, hasEnded, notifiedMs: this.#notifiedMs, members };
+  }
+
+  /** Adds a problem, or updates its status. */
+  add(key: string, member: Member): void {
+    const known = this.members.get(key);
+    if (known?.isActive) {
+      known.alert = { ...member.alert, sinceMs: known.alert.sinceMs, offset: known.alert.offset };
+      known.severity = member.severity;
+      return;
+    }
+    // If its recovery was not notified yet, the receiver still knows it as failing.
+    member.notified ??= known?.notified ?? null;
+    this.members.set(key, member);
+  }
+
+  /** Ends a problem. Returns false if it stays active because it is flapping. */
+  end(key: string, { status, output, atMs }: ProblemEnd, isFlapping: boolean, now: Now): boolean {
+    const member = this.members.get(key)!;
+    const resolvedMs = Math.max(atMs, member.alert.sinceMs);
+    const wasMissed = this.#wasMissed(member, resolvedMs, now);
+    if (wasMissed && this.#number === 0) this.#fire([member, ...this.#ready(now)], now);
+    if (this.#number === 0 || (member.notified === null && !wasMissed)) return this.members.delete(key);
+    if (isFlapping && this.lane.kind === 'flapping') return false;
+    member.alert = { ...member.alert, status, output: output || member.alert.output, resolvedMs };
+    this.#recoveries = { firstMs: this.#recoveries?.firstMs ?? now.elapsedMs, lastMs: now.elapsedMs };
+    return true;
+  }
+
+  /** Notifies the acknowledgement, unless another member still needs attention. */
+  acknowledge(by: string, now: Now): void {
+    // Alertmanager would take it for a new alert, which lacks the label `flapping`.
+    if (this.#number === 0 || (this.lane.kind === 'flapping' && this.traits.refreshMs !== null)) return;
+    const known = this.#known();
+    if (known.length === 0 || !this.#areSuppressed(known, now)) return;
+    this.#notify({ ...draftOf('acknowledged', known), note: by }, now);
+  }
+
+  /** Makes the notifications that are due. Returns when it has to run again; null if it can be deleted. */
+  run(now: Now): number | null {
+    if (this.#hasEnded) return this.#refreshEnd(now);
+    const { elapsedMs } = now;
+    for (const member of this.#new()) if (member.checkMs <= elapsedMs) this.#hold(member, now);
+    // This limits the queue of a receiver that is down.
+    const isShared = this.lane.kind === 'overflow' || this.lane.kind === 'outage';
+    if (isShared && this.#ports.isWaiting(this)) return elapsedMs + recheckMs;
+    if (this.#firingMs(now) <= elapsedMs) this.#fire(this.#ready(now), now);
+    const known = this.#known();
+    const firingMs = this.#firingMs(now);
+    const isOver = this.#number === 0 ? this.members.size === 0 : known.length === 0 && firingMs === never;
+    if (isOver) return this.#resolve(now);
+    const followUpMs = this.#number > 0 && known.length > 0 ? this.#followUp(known, now) : never;
+    return Math.min(
+      firingMs,
+      followUpMs,
+      earliest(this.#new(), ({ checkMs }) => checkMs),
+    );
+  }
+
+  #where(fits: (member: Member) => boolean): Member[] {
+    return [...this.members.values()].filter(fits);
+  }
+
+  #new(): Member[] {
+    return this.#where(({ isActive, isNew }) => isActive && isNew);
+  }
+
+  /** The members that the receiver knows as failing. */
+  #known(): Member[] {
+    return this.#where(({ isActive, notified }) => isActive && notified !== null);
+  }
+
+  /** The members whose recovery has to be notified. */
+  #recovered(): Member[] {
+    return this.#where(({ isActive, target }) => !isActive && target.resolved);
+  }
+
+  /** The members to notify now. A silence may have been added since they were last evaluated. */
+  #ready(now: Now): Member[] {
+    const members = this.#new();
+    for (const member of members) this.#hold(member, now);
+    return members.filter((member) => member.isReady(now));
+  }
+
+  #hold(member: Member, now: Now): void {
+    const suppression = this.#ports.suppressedBy(member.alert, now.wallMs);
+    const parent = suppression?.parent;
+    if (parent !== undefined) member.parent = parent.name;
+    // An outage counts the consequences of a failure too, unless that failure was planned.
+    member.hold(this.lane.kind === 'outage' && parent?.isSilenced === false ? null : suppression, now);
+  }
+
+  #areSuppressed(members: readonly Member[], { wallMs }: Now): boolean {
+    return members.every(({ alert }) => this.#ports.suppressedBy(alert, wallMs) !== null);
+  }
+
+  /** The problem lasted long enough, but has ended before its notification, for example while there was no quorum. */
+  #wasMissed(member: Member, resolvedMs: number, now: Now): boolean {
+    if (member.notified !== null) return false;
+    this.#hold(member, now);
+    return member.hasLasted(resolvedMs, this.#times.groupWaitMs);
+  }
+
+  #firingMs(now: Now): number {
+    const readyMs = earliest(this.#new(), (member) => (member.isReady(now) ? member.readyMs : never));
+    if (this.#number > 0) return Math.max(readyMs, this.#notifiedMs + this.#times.groupIntervalMs);
+    const heldMs = this.#burstMs === null ? 0 : this.#ports.burstHoldsUntilMs(this.#burstMs);
+    return Math.max(readyMs + this.#times.groupWaitMs, heldMs);
+  }
+
+  #fire(ready: readonly Member[], now: Now): void {
+    if (ready.length === 0) return;
+    const members = [...new Set([...ready, ...this.#known()])];
+    for (const member of ready) member.markNotified();
+    this.#notify(this.#firingDraft(members), now);
+  }
+
+  #firingDraft(members: readonly Member[]): Draft {
+    const { kind, scope } = this.lane;
+    const context = causeText({
+      parents: members.map(({ parent }) => parent),
+      meta: this.#ports.commonMeta(new Set(members.map(({ alert }) => alert.node))),
+      isOutage: kind === 'outage',
+    });
+    const draft = draftOf(kind === 'outage' || kind === 'flapping' ? kind : 'firing', members);
+    return { ...draft, ...(scope && { note: scope }), ...(context !== '' && { context }) };
+  }
+
+  /** Partial recoveries, repeats and refreshes. Returns when the next one is due. */
+  #followUp(known: readonly Member[], now: Now): number {
+    const { elapsedMs } = now;
+    const isDue = (dueMs: number) => dueMs <= elapsedMs && !this.#ports.isWaiting(this);
+    if (isDue(this.#recoveriesMs())) this.#resolvePartly(known, now);
+    if (isDue(this.#repeatMs(known)) && !this.#areSuppressed(known, now)) {
+      this.#notify({ ...this.#firingDraft(known), kind: 'repeat' }, now);
+    }
+    if (isDue(this.#refreshMs())) this.#refresh(this.#firingDraft(known), now);
+    const nextMs = Math.min(this.#recoveriesMs(), this.#repeatMs(known), this.#refreshMs());
+    return nextMs > elapsedMs ? nextMs : elapsedMs + recheckMs;
+  }
+
+  #recoveriesMs(): number {
+    if (this.#recoveries === null || this.lane.kind === 'flapping') return never;
+    const { firstMs, lastMs } = this.#recoveries;
+    const { groupIntervalMs } = this.#times;
+    return Math.min(lastMs + groupIntervalMs, firstMs + recoveryIntervalsMax * groupIntervalMs);
+  }
+
+  #repeatMs(known: readonly Member[]): number {
+    if (this.lane.kind === 'flapping') return never;
+    return this.#notifiedMs + earliest(known, ({ target }) => target.repeatMs ?? never);
+  }
+
+  #refreshMs(): number {
+    return this.traits.refreshMs === null ? never : this.#refreshedMs + this.traits.refreshMs;
+  }
+
+  /** Without this, one host that stays down would hide the recovery of all others. */
+  #resolvePartly(known: readonly Member[], now: Now): void {
+    const recovered = this.#recovered();
+    this.#recoveries = null;
+    for (const [key, { isActive }] of this.members) if (!isActive) this.members.delete(key);
+    if (recovered.length === 0) return;
+    const context = stillFailingText(known.map(({ alert }) => alert));
+    this.#notify({ ...draftOf('partly_resolved', recovered), severity: 'info', context }, now);
+  }
+
+  #resolve(now: Now): number | null {
+    this.#hasEnded = true;
+    const recovered = this.#recovered();
+    if (recovered.length === 0) return null;
+    this.#notify(draftOf(this.#endKind(), recovered), now);
+    return this.#refreshEnd(now);
+  }
+
+  #endKind(): NotificationKind {
+    return this.lane.kind === 'flapping' ? 'steady' : 'resolved';
+  }
+
+  #refreshEnd(now: Now): number | null {
+    const { elapsedMs } = now;
+    if (this.#refreshMs() <= elapsedMs && !this.#ports.isWaiting(this)) {
+      this.#refresh(draftOf(this.#endKind(), this.#recovered()), now);
+    }
+    if (elapsedMs >= this.#notifiedMs + this.traits.refreshResolvedMs) return null;
+    return Math.max(this.#refreshMs(), elapsedMs + recheckMs);
+  }
+
+  #refresh(draft: Draft, { elapsedMs }: Now): void {
+    this.#refreshedMs = elapsedMs;
+    this.#ports.refresh(this, draft);
+  }
+
+  #notify(draft: Draft, { elapsedMs }: Now): void {
+    this.#number += 1;
+    this.#notifiedMs = elapsedMs;
+    this.#refreshedMs = elapsedMs;
+    this.#ports.notify(this, draft);
+  }
 }

@@ -1,231 +1,209 @@
-/**
- * The open incidents of all receivers. Only those that were told are saved: a new leader finds the other problems in the catalog.
- */
-
+/** Keeps track of the open problems, and routes them to the incidents of each receiver. */
+import type { NotifyConfig } from '../../../proto/schema/notify.ts';
+import type { HealthView } from '../health-view.ts';
 import type { Alert } from '../notification.ts';
-import type { SavedIncident } from '../records.ts';
-import { Incident, type IncidentPorts, type Now, type ProblemEnd, type ReceiverTraits } from './incident.ts';
-import { groupOf, type Routing, type Subject, type Target } from './routing.ts';
-import { type Problem, severityOf, type Transition } from './transitions.ts';
+import type { SavedIncident, SavedMember } from '../records.ts';
+import { Burst } from '../suppression/burst.ts';
+import type { Incident, ProblemEnd, ReceiverTraits } from './incident.ts';
+import { earliest, type Now, never } from './now.ts';
+import type { Problems } from './problems.ts';
+import { ReceiverIncidents, type ReceiverIncidentsPorts } from './receiver-incidents.ts';
+import { noRoute, Routing } from './routing.ts';
+import { keyOf, type Problem, severityOf, type Transition } from './transitions.ts';
 
-export interface IncidentsPorts extends IncidentPorts {
-  readonly routing: Routing;
-  /** The beginning of all incident ids, so that those of another event log differ. */
-  readonly idPrefix: string;
-  describe(node: string, service: string, check: string): Subject;
-  traits(receiver: string): ReceiverTraits;
-  /** Whether so many notifications wait for the receiver that new problems should be told together. */
-  isOverloaded(receiver: string): boolean;
-  /** The incident is over, and its last notification was made. */
-  forget(incident: Incident): void;
+export interface IncidentsPorts
+  extends Pick<
+    ReceiverIncidentsPorts,
+    'incidentId' | 'isOverloaded' | 'isWaiting' | 'notify' | 'refresh' | 'forget'
+  > {
+  readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
+  readonly receivers: readonly ReceiverTraits[];
+  readonly health: HealthView;
+  readonly problems: Problems;
 }
 
-/** The open incidents of one receiver, by node or check, and by lane. */
-interface ReceiverIncidents {
-  readonly byMember: Map<string, Incident>;
-  readonly byLane: Map<string, Incident>;
-}
+type Failing = Pick<Alert, 'node' | 'service' | 'check'>;
 
-/** The lane for all problems that start while a receiver is overloaded. */
-const overflowLane = '*';
-const overflow = { group: [], groupWaitMs: 0, groupIntervalMs: 60_000 } as const;
+/** How often flapping nodes and checks are tested for being steady. */
+const flapCheckMs = 30_000;
 
 export class Incidents {
   readonly #ports: IncidentsPorts;
-  readonly #receivers = new Map<string, ReceiverIncidents>();
-  readonly #changed = new Set<Incident>();
-  #dueMs = Number.POSITIVE_INFINITY;
+  readonly #routing: Routing;
+  readonly #burst: Burst;
+  readonly #receivers: ReadonlyMap<string, ReceiverIncidents>;
+  #flapsDueMs = 0;
 
   constructor(ports: IncidentsPorts) {
+    const { config, health, receivers } = ports;
     this.#ports = ports;
+    this.#routing = new Routing(config);
+    this.#burst = new Burst(config.outage);
+    const shared: ReceiverIncidentsPorts = {
+      ...ports,
+      commonMeta: health.commonMeta,
+      burstHoldsUntilMs: (openedMs) => this.#burst.holdsUntilMs(openedMs),
+      routeAgain: (key, now) => this.#route(key, now),
+      // An acknowledgement in the incident of one receiver applies to all receivers.
+      suppressedBy: (alert, wallMs) => {
+        const incidents = this.#notifiedIn(keyOf(alert)).map(({ id }) => id);
+        return health.suppressedBy({ ...alert, incidents }, wallMs);
+      },
+    };
+    this.#receivers = new Map(receivers.map((each) => [each.name, new ReceiverIncidents(each, shared)]));
   }
 
-  /** When `run` has to be called, in time of the cluster. */
+  /** When `run` has to be called, in cluster time. */
   get dueMs(): number {
-    return this.#changed.size > 0 ? 0 : this.#dueMs;
+    const flapsMs = this.#ports.problems.hasRecentChanges ? this.#flapsDueMs : never;
+    return Math.min(
+      flapsMs,
+      earliest(this.#receivers.values(), ({ dueMs }) => dueMs),
+    );
   }
 
-  /** Number of open incidents that the receiver was told about. */
   countOpen(receiver: string): number {
-    return [...this.#of(receiver).byLane.values()].filter(({ number, isOver }) => number > 0 && !isOver)
-      .length;
+    return this.#receivers.get(receiver)!.open().length;
   }
 
-  /** The nodes and checks with a problem. */
-  problems(): Array<Pick<Alert, 'node' | 'service' | 'check'>> {
-    const found = new Map<string, Alert>();
-    for (const { byMember } of this.#receivers.values()) {
-      for (const [key, { members }] of byMember) {
-        const alert = members.get(key)?.alert;
-        if (alert?.resolvedMs === null) found.set(key, alert);
-      }
+  /** The nodes and checks that have a problem, or that a receiver knows as failing. */
+  failing(fits: (each: Failing) => boolean = () => true): Failing[] {
+    const found = new Map<string, Failing>();
+    const alerts = [...this.#receivers.values()].map((receiver) => receiver.alerts());
+    for (const list of [this.#ports.problems.open.values(), ...alerts]) {
+      for (const each of list) if (fits(each)) found.set(keyOf(each), each);
     }
     return [...found.values()];
   }
 
-  restore(saved: SavedIncident, now: Now): void {
-    const { id, receiver, lane } = saved;
-    const { byLane, byMember } = this.#of(receiver);
-    const [first] = saved.members;
-    const members = saved.members.filter(({ alert }) => !byMember.has(keyOf(alert)));
-    if (first === undefined || members.length === 0 || byLane.has(lane)) return;
-    const { node, service, check } = first.alert;
-    const subject = this.#ports.describe(node, service, check);
-    const target = this.#ports.routing.targets(subject, first.severity).get(receiver);
-    const incident = this.#open(receiver, lane, id, target ?? noRoute(receiver));
-    incident.restore({ ...saved, members }, keyOf, now);
-    for (const key of incident.members.keys()) byMember.set(key, incident);
+  /** Continues from the records of an earlier leader. The receivers of the incidents must exist. */
+  restore(incidents: readonly SavedIncident[], now: Now): void {
+    const { health, problems, config } = this.#ports;
+    for (const saved of incidents) {
+      const targetOf = ({ alert, severity }: SavedMember) =>
+        this.#routing.targets(health.describe(alert), severity).get(saved.receiver) ??
+        noRoute(saved.receiver);
+      this.#receivers.get(saved.receiver)!.restore(saved, targetOf, now);
+    }
+    for (const problem of problems.open.values()) {
+      if (now.wallMs - problem.atMs <= config.outage.withinMs) this.#countInBurst(problem, now);
+    }
+    this.#routeAll(now);
   }
 
   apply(transition: Transition, now: Now): void {
-    if (transition.kind === 'acknowledged') {
-      this.#acknowledge(transition, now);
-      return;
-    }
-    const { node } = transition;
     switch (transition.kind) {
       case 'problem':
-        this.#onProblem(transition, now);
+        if (this.#ports.problems.put(transition, now.wallMs)) this.#countInBurst(transition, now);
+        this.#route(keyOf(transition), now);
         return;
       case 'ended':
-        this.#endOne({ node, check: transition.check }, transition, now);
+        this.#end(transition, transition, now);
         return;
       case 'nodeBack':
-        this.#endOne({ node, check: '' }, { status: 'alive', output: '', atMs: transition.atMs }, now);
+        this.#end({ ...transition, check: '' }, { status: 'alive', output: '', atMs: transition.atMs }, now);
         return;
-      case 'serviceGone': {
-        const { service } = transition;
-        this.#endAll((alert) => alert.node === node && alert.service === service, transition.atMs, now);
-        return;
-      }
+      case 'serviceGone':
       case 'nodeGone':
-        this.#endAll((alert) => alert.node === node, transition.atMs, now);
+        this.#remove(transition, now);
+        return;
+      case 'outage':
+        this.#routeAll(now);
+        return;
+      case 'acknowledged':
+        this.#acknowledge(transition, now);
     }
   }
 
   /** Makes the notifications that are due. */
   run(now: Now): void {
-    const isDue = this.#dueMs <= now.elapsedMs;
-    if (isDue) this.#dueMs = Number.POSITIVE_INFINITY;
-    const looked = isDue
-      ? [...this.#receivers.values()].flatMap(({ byLane }) => [...byLane.values()])
-      : [...this.#changed];
-    this.#changed.clear();
-    for (const incident of looked) {
-      this.#dueMs = Math.min(this.#dueMs, incident.look(now, this.#ports));
-      if (incident.isClosed) this.#close(incident);
+    if (this.#flapsDueMs <= now.elapsedMs) this.#endFlapping(now);
+    for (const receiver of this.#receivers.values()) receiver.run(now);
+  }
+
+  #countInBurst({ node, check, status, isMarked }: Problem, { elapsedMs }: Now): void {
+    if (severityOf(status) === 'critical' && !isMarked) this.#burst.add(node, check, elapsedMs);
+    else this.#burst.remove(node, check);
+  }
+
+  #routeAll(now: Now): void {
+    for (const key of this.#ports.problems.open.keys()) this.#route(key, now);
+  }
+
+  #route(key: string, now: Now): void {
+    const { health, problems } = this.#ports;
+    const problem = problems.open.get(key);
+    if (problem === undefined) return;
+    const { kind: _, id, atMs, isMarked = false, ...fields } = problem;
+    const severity = severityOf(problem.status) === 'warning' ? 'warning' : 'critical';
+    const subject = health.describe(problem);
+    const labels = { ...subject.labels, datacenter: subject.datacenter };
+    const alert = { ...fields, name: subject.checkName, labels, sinceMs: atMs, resolvedMs: null };
+    const isFlapping = problems.isFlapping(key, now.wallMs);
+    const routed = {
+      ...{ id, alert, subject, isMarked, isFlapping },
+      hasParent: health.hasParent(alert),
+      outage: health.outageOf(alert),
+      isInBurst: this.#burst.isActive(now.elapsedMs),
+    };
+    const targets = this.#routing.targets(subject, severity);
+    for (const [name, receiver] of this.#receivers) {
+      const target = targets.get(name);
+      if (target !== undefined) receiver.add({ ...routed, severity, target }, now);
+      // For example, it is a warning now, and the receiver gets only critical problems.
+      else if (receiver.containing(key).some(({ members }) => members.get(key)!.severity !== severity)) {
+        receiver.end(key, problem, isFlapping, now);
+      }
     }
+  }
+
+  #end(which: Pick<Alert, 'node' | 'check'>, end: ProblemEnd, now: Now): void {
+    const { problems } = this.#ports;
+    const key = keyOf(which);
+    problems.end(key, Math.min(end.atMs, now.wallMs));
+    this.#burst.remove(which.node, which.check);
+    const isFlapping = end.status !== '' && problems.isFlapping(key, now.wallMs);
+    for (const receiver of this.#receivers.values()) receiver.end(key, end, isFlapping, now);
+  }
+
+  /** A node or a service was deregistered. */
+  #remove({ node, service, atMs }: { node: string; service?: string; atMs: number }, now: Now): void {
+    const gone = this.failing(
+      (each) => each.node === node && (service === undefined || each.service === service),
+    );
+    for (const each of gone) this.#end(each, { status: '', output: '', atMs }, now);
+  }
+
+  /** A check that is steady and still fails is a new problem for the receiver. */
+  #endFlapping(now: Now): void {
+    const { problems, health } = this.#ports;
+    this.#flapsDueMs = now.elapsedMs + flapCheckMs;
+    problems.expire(now.wallMs);
+    for (const receiver of this.#receivers.values()) {
+      for (const alert of [...receiver.alerts('flapping')]) {
+        const key = keyOf(alert);
+        if (problems.isFlapping(key, now.wallMs)) continue;
+        const state = health.stateOf(alert);
+        const { status, output } =
+          state !== null && 'status' in state ? state : { status: 'alive', output: '' };
+        receiver.endFlapping(key, { status, output, atMs: now.wallMs }, now);
+        this.#route(key, now);
+      }
+    }
+  }
+
+  #notifiedIn(key: string): Incident[] {
+    return [...this.#receivers.values()]
+      .flatMap((receiver) => receiver.containing(key))
+      .filter(({ members }) => members.get(key)!.notified !== null);
   }
 
   #acknowledge(which: Extract<Transition, { kind: 'acknowledged' }>, now: Now): void {
-    const key = keyOf(which);
-    for (const { byLane } of this.#receivers.values()) {
-      for (const incident of byLane.values()) {
-        const isMeant = which.incident === '' ? incident.members.has(key) : incident.id === which.incident;
-        if (isMeant) incident.acknowledge(which.by, now, this.#ports);
-      }
-    }
+    const named = [...this.#receivers.values()]
+      .flatMap((each) => each.open())
+      .filter(({ id }) => id === which.incident);
+    const keys = which.incident === '' ? [keyOf(which)] : named.flatMap(({ members }) => [...members.keys()]);
+    for (const incident of new Set(keys.flatMap((key) => this.#notifiedIn(key))))
+      incident.acknowledge(which.by, now);
   }
-
-  #onProblem(problem: Problem, now: Now): void {
-    const { node, service, check, status, output, atMs, offset, id } = problem;
-    const severity = severityOf(status) === 'warning' ? 'warning' : 'critical';
-    const subject = this.#ports.describe(node, service, check);
-    const labels = { ...subject.labels, datacenter: subject.datacenter };
-    const alert: Alert = {
-      ...{ node, service, check, name: subject.checkName, status, output, labels, offset },
-      sinceMs: atMs,
-      resolvedMs: null,
-    };
-    const key = keyOf(alert);
-    const targets = this.#ports.routing.targets(subject, severity);
-    for (const [receiver, { byMember }] of this.#receivers) {
-      // Now a warning, for example, and the receiver is only told what is critical.
-      if (byMember.has(key) && !targets.has(receiver)) this.#end(receiver, key, problem, now);
-    }
-    for (const [receiver, target] of targets) {
-      const { byMember, byLane } = this.#of(receiver);
-      const lane = this.#laneOf(key, target, subject, severity);
-      const known = byMember.get(key) ?? byLane.get(lane);
-      // The end of the last incident is still repeated.
-      if (known?.isOver && known.number > 0) this.#close(known);
-      const isOpen = known !== undefined && byLane.get(known.lane) === known;
-      const incident = isOpen ? known : this.#open(receiver, lane, `${this.#ports.idPrefix}${id}`, target);
-      incident.add(key, alert, severity, now);
-      byMember.set(key, incident);
-      this.#changed.add(incident);
-    }
-  }
-
-  #laneOf(key: string, target: Target, subject: Subject, severity: 'critical' | 'warning'): string {
-    const { receiver, group } = target;
-    if (this.#ports.isOverloaded(receiver)) return overflowLane;
-    if (group === null || this.#ports.traits(receiver).ungrouped) return key;
-    return groupOf(group, subject, severity);
-  }
-
-  #open(receiver: string, lane: string, id: string, target: Target): Incident {
-    const incident = new Incident({
-      ...{ id, lane, traits: this.#ports.traits(receiver) },
-      target: lane === overflowLane ? { ...target, ...overflow } : target,
-    });
-    this.#of(receiver).byLane.set(lane, incident);
-    this.#changed.add(incident);
-    return incident;
-  }
-
-  #endOne(which: Pick<Alert, 'node' | 'check'>, end: ProblemEnd, now: Now): void {
-    const key = keyOf(which);
-    for (const receiver of this.#receivers.keys()) this.#end(receiver, key, end, now);
-  }
-
-  #endAll(isGone: (alert: Alert) => boolean, atMs: number, now: Now): void {
-    for (const [receiver, { byMember }] of this.#receivers) {
-      for (const [key, { members }] of [...byMember]) {
-        const alert = members.get(key)?.alert;
-        if (alert !== undefined && isGone(alert))
-          this.#end(receiver, key, { status: '', output: '', atMs }, now);
-      }
-    }
-  }
-
-  #end(receiver: string, key: string, end: ProblemEnd, now: Now): void {
-    const { byMember } = this.#of(receiver);
-    const incident = byMember.get(key);
-    if (incident === undefined) return;
-    incident.end(key, end, now, this.#ports);
-    byMember.delete(key);
-    this.#changed.add(incident);
-    // Its last notification must be made before the same check can fail again.
-    if (!incident.isOver) return;
-    this.#dueMs = Math.min(this.#dueMs, incident.look(now, this.#ports));
-    if (incident.isClosed) this.#close(incident);
-  }
-
-  #close(incident: Incident): void {
-    const { byLane } = this.#of(incident.receiver);
-    this.#changed.delete(incident);
-    if (byLane.get(incident.lane) !== incident) return;
-    byLane.delete(incident.lane);
-    this.#ports.forget(incident);
-  }
-
-  #of(receiver: string): ReceiverIncidents {
-    let found = this.#receivers.get(receiver);
-    if (found === undefined) {
-      found = { byMember: new Map(), byLane: new Map() };
-      this.#receivers.set(receiver, found);
-    }
-    return found;
-  }
-}
-
-function keyOf({ node, check }: Pick<Alert, 'node' | 'check'>): string {
-  return `${encodeURIComponent(node)}/${check}`;
-}
-
-/** For an incident that no route selects any more, after a change of the configuration: only its end is told. */
-function noRoute(receiver: string): Target {
-  const times = { delayMs: 0, groupWaitMs: 0, groupIntervalMs: 0, escalatesAfterMs: 0 };
-  return { ...times, receiver, group: null, repeatMs: null, resolved: true };
 }

@@ -27,6 +27,7 @@ export interface Target {
   readonly groupIntervalMs: number;
   readonly repeatMs: number | null;
   readonly resolved: boolean;
+  readonly flapping: boolean;
   /** Part of `delayMs`: how long others had time to acknowledge the problem. 0: told at once. */
   readonly escalatesAfterMs: number;
 }
@@ -52,6 +53,12 @@ export class Routing {
     }
     return found;
   }
+}
+
+/** For an incident that no route selects after a change of the configuration: only its end is notified. */
+export function noRoute(receiver: string): Target {
+  const times = { delayMs: 0, groupWaitMs: 0, groupIntervalMs: 0, escalatesAfterMs: 0 };
+  return { ...times, receiver, group: null, repeatMs: null, resolved: true, flapping: false };
 }
 
 function rulesOf(route: RouteConfig): Rule[] {

@@ -1,4 +1,5 @@
 /** What an event means for notifications: a problem has started or changed, or it has ended. */
+import { createHash } from 'node:crypto';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Severity } from '../../../proto/schema/notify.ts';
@@ -18,6 +19,8 @@ export type Transition =
       readonly offset: number;
       /** Identifies the start of this problem among all others of the event log. */
       readonly id: string;
+      /** A silence or maintenance applied to its event. */
+      readonly isMarked?: boolean;
     }
   | {
       readonly kind: 'ended';
@@ -36,6 +39,8 @@ export type Transition =
       readonly check: string;
       readonly by: string;
     }
+  /** An outage has begun. */
+  | { readonly kind: 'outage' }
   /** The service and its checks no longer exist. */
   | { readonly kind: 'serviceGone'; readonly node: string; readonly service: string; readonly atMs: number }
   /** The node and its checks no longer exist. */
@@ -44,6 +49,16 @@ export type Transition =
   | { readonly kind: 'nodeBack'; readonly node: string; readonly atMs: number };
 
 export type Problem = Extract<Transition, { kind: 'problem' }>;
+
+/** Identifies a node, or a check of a node. */
+export function keyOf({ node, check }: Pick<Problem, 'node' | 'check'>): string {
+  return `${encodeURIComponent(node)}/${check}`;
+}
+
+/** Stands for a name in an incident id. Ids are sent in HTTP and mail headers, which do not allow all characters. */
+export function digestOf(name: string): string {
+  return createHash('sha256').update(name).digest('hex').slice(0, 12);
+}
 
 /**
  * A `stale` check is critical, as in the Consul API. One that is `pending` keeps its problem: its agent has just started and has no
@@ -76,14 +91,28 @@ export function transitionOf(event: HealthEvent): Transition | null {
     Offset: offset,
   } = event;
   const atMs = Date.parse(event.ObservedAt || event.Time);
+  const isMarked = event.Suppressed !== undefined;
   switch (Kind) {
+    case 'outage.started':
+      return { kind: 'outage' };
     case 'check.added':
     case 'check.changed': {
       if (check === serfHealth) return null;
       const severity = severityOf(status);
       if (severity === 'unknown') return null;
       if (severity === 'none') return { kind: 'ended', node, check, status, output, atMs };
-      return { kind: 'problem', node, service, check, status, output, atMs, offset, id: `${offset}` };
+      return {
+        kind: 'problem',
+        node,
+        service,
+        check,
+        status,
+        output,
+        atMs,
+        offset,
+        id: `${offset}`,
+        isMarked,
+      };
     }
     case 'incident.acknowledged': {
       const { Incident: incident = '', By: by = '' } = event.Evidence as { Incident?: string; By?: string };
@@ -95,7 +124,18 @@ export function transitionOf(event: HealthEvent): Transition | null {
       return { kind: 'serviceGone', node, service, atMs };
     case 'node.failed': {
       const why = evidenceSentence(event.Evidence) || output;
-      return { kind: 'problem', node, service, check, status, output: why, atMs, offset, id: `${offset}` };
+      return {
+        kind: 'problem',
+        node,
+        service,
+        check,
+        status,
+        output: why,
+        atMs,
+        offset,
+        id: `${offset}`,
+        isMarked,
+      };
     }
     case 'node.joined':
     case 'node.recovered':

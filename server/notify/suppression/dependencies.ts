@@ -38,6 +38,12 @@ export function causeOf(catalog: Catalog, failure: Failure): Failure | null {
   return null;
 }
 
+/** Whether `depends_on` is set for the check or its node. */
+export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
+  const ofNode = catalog.node(node)?.meta?.[nodeDependenciesKey] ?? '';
+  return ofNode !== '' || dependenciesOf(catalog.check(node, check)).length > 0;
+}
+
 function keyOf({ node, check }: Failure): string {
   return JSON.stringify([node, check]);
 }

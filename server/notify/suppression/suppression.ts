@@ -9,7 +9,7 @@ import type { Silence } from '../../../proto/schema/silence.ts';
 import type { State } from '../../fsm/state.ts';
 import type { Alert } from '../notification.ts';
 import { ackKey } from './acknowledgements.ts';
-import { causeOf, type Failure } from './dependencies.ts';
+import { causeOf } from './dependencies.ts';
 import { activeUntil, matchesTarget, type Target } from './silences.ts';
 
 export interface Suppression {
@@ -18,24 +18,27 @@ export interface Suppression {
   readonly reason: string;
   /** Unix milliseconds; missing if the end is not known. Ask again then, or after an event. */
   readonly untilMs?: number;
+  /** Of a dependency: the failure at the root, and whether a silence or maintenance applies to it. */
+  readonly parent?: { readonly name: string; readonly isSilenced: boolean };
 }
 
 type Named = Pick<Alert, 'node' | 'service' | 'check' | 'name' | 'labels'>;
 
 type Subject = Named & {
   readonly offset: number;
-  /** Incident to which the alert belongs, if it has one already. */
-  readonly incident?: string;
+  /** Ids of the incidents in which the alert was notified. */
+  readonly incidents?: readonly string[];
 };
 
 /** Null if the alert may be notified. `nowMs` is the wall clock in Unix milliseconds. */
 export function suppressedBy(state: Readonly<State>, alert: Subject, nowMs: number): Suppression | null {
   return (
-    maintenanceOf(state, alert) ??
-    silenceOf(state, alert, (silence) => activeUntil(silence, nowMs)) ??
-    dependencyOf(state, alert) ??
-    acknowledgementOf(state, alert)
+    plannedOf(state, alert, nowMs) ?? acknowledgementOf(state, alert) ?? dependencyOf(state, alert, nowMs)
   );
+}
+
+function plannedOf(state: Readonly<State>, alert: Named, nowMs: number): Suppression | null {
+  return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowMs));
 }
 
 /** Consul's maintenance mode of the node or of the service. */
@@ -87,11 +90,10 @@ export function markOf(
 }
 
 function acknowledgementOf({ acknowledgements }: Readonly<State>, alert: Subject): Suppression | null {
-  const { node, check, incident = '' } = alert;
-  const ofIncident = incident === '' ? undefined : acknowledgements.get(incident);
-  const found = [ofIncident, acknowledgements.get(ackKey({ incident: '', node, check }))].find(
-    (each) => each !== undefined && alert.offset <= each.offset,
-  );
+  const { node, check, incidents = [] } = alert;
+  const found = [...incidents, ackKey({ incident: '', node, check })]
+    .map((key) => acknowledgements.get(key))
+    .find((each) => each !== undefined && alert.offset <= each.offset);
   return found === undefined ? null : { kind: 'acknowledged', reason: `taken by ${found.by}` };
 }
 
@@ -108,11 +110,16 @@ export function targetOf({ catalog }: Readonly<State>, alert: Named): Target {
   };
 }
 
-function dependencyOf({ catalog }: Readonly<State>, alert: Subject): Suppression | null {
-  const cause = causeOf(catalog, alert);
-  return cause === null ? null : { kind: 'dependency', reason: `consequence of ${describe(cause)}` };
-}
-
-function describe({ node, check }: Failure): string {
-  return check === '' ? `the failure of node ${node}` : `check ${check} on ${node}`;
+function dependencyOf(state: Readonly<State>, alert: Subject, nowMs: number): Suppression | null {
+  const cause = causeOf(state.catalog, alert);
+  if (cause === null) return null;
+  const { node, check } = cause;
+  const row = state.catalog.check(node, check);
+  const named = { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
+  const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
+  return {
+    kind: 'dependency',
+    reason: `consequence of ${check === '' ? 'the failure of ' : ''}${name}`,
+    parent: { name, isSilenced: plannedOf(state, named, nowMs) !== null },
+  };
 }

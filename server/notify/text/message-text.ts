@@ -23,7 +23,8 @@ export function summaryOf(content: Content): string {
   return `[${stateOf(content)}] ${subject}`;
 }
 
-function subjectOf({ node, service, check, name }: Alert): string {
+/** `node web-1` or `Disk on web-1` */
+export function subjectOf({ node, service, check, name }: Alert): string {
   if (check === '') return `node ${node}`;
   const title = name || check;
   return service === '' || title.includes(service)
@@ -40,22 +41,32 @@ function groupOf(alerts: readonly Alert[], total: number): string {
   const more = nodes.length > titleNodesMax || alerts.length < total ? ', …' : '';
   const list = `${nodes.slice(0, titleNodesMax).join(', ')}${more}`;
   const isOnePerNode = otherNames.length === 0 && nodes.length === alerts.length;
-  if (!isOnePerNode) return `${total} checks on ${list}`;
+  const hasNodes = alerts.some(({ check }) => check === '');
+  if (!isOnePerNode) return `${total} ${hasNodes ? 'failures' : 'checks'} on ${list}`;
   return name === '' ? `${total} nodes (${list})` : `${name} on ${total} nodes (${list})`;
 }
 
 const stateWords: Readonly<Record<string, string>> = { stale: 'no new results' };
 
+/** A problem also ends for a receiver when its route does not match the new severity. */
+const endWords: Readonly<Record<string, string>> = {
+  '': 'Removed',
+  left: 'Left',
+  warning: 'Now warning',
+  critical: 'Now critical',
+};
+
 function stateOf({ kind, alerts, note = '' }: Content): string {
   const statuses = [...new Set(alerts.map(({ status }) => status))];
   const [status = ''] = statuses;
   switch (kind) {
+    case 'partly_resolved':
     case 'resolved': {
-      const word = status === 'left' ? 'Left' : status === '' ? 'Removed' : 'Recovered';
+      const word = endWords[status] ?? 'Recovered';
       return `${statuses.length > 1 ? 'Recovered' : word} after ${durationOf(alerts, 0)}`;
     }
     case 'outage':
-      return 'Outage';
+      return note === '' ? 'Outage' : `Outage of ${note}`;
     case 'flapping':
       return 'Flapping';
     case 'steady':

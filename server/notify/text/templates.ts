@@ -11,7 +11,7 @@ export interface Templates {
   readonly text?: string;
 }
 
-const defaults = { title: `\${summary}`, text: `\${time}\n\${output}\n\${members}` };
+const defaults = { title: `\${summary}`, text: `\${time}\n\${context}\n\${output}\n\${members}` };
 
 /** One line. `atMs` is the time of the notification, in Unix milliseconds. */
 export function renderTitle(content: Content, templates: Templates, atMs: number): string {
@@ -38,6 +38,7 @@ const values: Readonly<Record<NotificationPlaceholder, (content: Content, atMs: 
   summary: summaryOf,
   time: timeOf,
   duration: ({ alerts }, atMs) => durationOf(alerts, atMs),
+  context: ({ context = '' }) => context,
   output: ({ alerts, total }) => (total === 1 ? (alerts[0]?.output.trim() ?? '') : ''),
   members: (content) => (content.total > 1 ? memberLines(content) : ''),
   total: ({ total }) => `${total}`,

@@ -1,7 +1,9 @@
 /** Acknowledging failures. */
+
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { State } from '../../fsm/state.ts';
+import { recordsOf, type SavedIncident } from '../../notify/records.ts';
 import { type AckTarget, isSigned } from '../../notify/suppression/acknowledgements.ts';
 import type { MethodContext } from './context.ts';
 import { onLeader } from './on-leader.ts';
@@ -27,6 +29,7 @@ export function acknowledgementMethods(context: MethodContext) {
           throw new ExpectedError('BAD_REQUEST', 'This link is not valid.', { status: 403 });
         }
         if (body.incident === '') assertFailing(fsm.state, body);
+        else assertOpen(fsm.state, body.incident);
         await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body });
         return {};
       },
@@ -43,4 +46,10 @@ function assertFailing({ catalog }: Readonly<State>, { node, check }: AckTarget)
   if (['passing', 'pending', 'alive'].includes(status)) {
     throw new ExpectedError('BAD_REQUEST', `There is nothing to acknowledge: ${name} is ${status}`);
   }
+}
+
+function assertOpen({ notify }: Readonly<State>, incident: string): void {
+  if (recordsOf<SavedIncident>(notify, 'incident').some(({ id, hasEnded }) => id === incident && !hasEnded))
+    return;
+  throw new ExpectedError('NOT_FOUND', `No open incident ${incident}: it has ended, or the id is wrong`);
 }

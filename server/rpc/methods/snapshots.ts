@@ -1,4 +1,5 @@
 /** Saves and restores snapshots for operators. */
+
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { decode, encode } from '../../../proto/codec.ts';
@@ -18,6 +19,7 @@ import { snapshotBytes } from '../../../proto/store/snapshot-file.ts';
 import type { StoredResult } from '../../fsm/idempotency.ts';
 import { encodeState, stateFormat } from '../../fsm/snapshot.ts';
 import type { NodeExit, StateRecord } from '../../fsm/state.ts';
+import { laneKinds } from '../../notify/incidents/lane.ts';
 import type { SavedIncident } from '../../notify/records.ts';
 import type { Acknowledgement } from '../../notify/suppression/acknowledgements.ts';
 import { consensusOf, type MethodContext } from './context.ts';
@@ -156,6 +158,9 @@ const savedIncident = z.object({
   id: z.string(),
   receiver: z.string(),
   lane: z.string(),
+  kind: z.enum(laneKinds).optional(),
+  scope: z.string().optional(),
+  hasEnded: z.boolean().optional(),
   number: count,
   notifiedMs: z.number(),
   members: z.array(
@@ -173,7 +178,6 @@ const savedIncident = z.object({
         offset: count,
       }),
       severity,
-      told: severity.nullable(),
     }),
   ),
 }) satisfies z.ZodType<SavedIncident>;

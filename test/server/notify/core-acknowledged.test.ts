@@ -1,17 +1,14 @@
 import { expect, test } from 'vitest';
-import { suppressedBy } from '../../../server/notify/suppression/suppression.ts';
 import { CoreHarness } from './core-harness.ts';
 import { webhook } from './receivers.ts';
 
 const hourMs = 3_600_000;
 
 function routed(route: object = {}): CoreHarness {
-  const harness = new CoreHarness({
+  return new CoreHarness({
     receivers: [webhook('ops'), webhook('boss')],
     routes: [{ receiver: 'ops', repeat: '1h', ...route }],
   });
-  harness.suppressedBy = (alert) => suppressedBy(harness.fsm.fsm.state, alert, harness.fsm.timeMs);
-  return harness;
 }
 
 function acknowledge(harness: CoreHarness, target: { incident?: string; node?: string; check?: string }) {
@@ -71,3 +68,17 @@ test('an acknowledged warning that becomes critical is told', () => {
     'ops firing 3: web (1)',
   ]);
 });
+
+test.each([{}, { group: 'datacenter' }])(
+  'an acknowledged incident does not escalate at the next leader: %o',
+  (route) => {
+    const harness = routed({ ...route, escalate_after: '15m', escalate_to: 'boss' });
+    harness.set('web', 'critical');
+    harness.pass(10_000);
+    acknowledge(harness, { incident: harness.sent[0]!.incident });
+    harness.set('other', 'passing');
+    harness.restart();
+    harness.pass(hourMs);
+    expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops acknowledged 2: web (1)']);
+  },
+);

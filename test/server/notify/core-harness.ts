@@ -1,13 +1,16 @@
 /** The core with a real state machine, in virtual time and without servers: the harness writes its records and answers as the receivers. */
+import { encode } from '../../../proto/codec.ts';
 import type { NotifySettings } from '../../../proto/schema/notify.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify.ts';
+import { commandBytesMax } from '../../../server/consensus/proposal-queue.ts';
 import { NotifyCore } from '../../../server/notify/core.ts';
 import { healthView } from '../../../server/notify/health-view.ts';
 import type { ReceiverTraits } from '../../../server/notify/incidents/incident.ts';
 import type { Alert, DeliveryResult } from '../../../server/notify/notification.ts';
 import type { Notice } from '../../../server/notify/records.ts';
-import type { Suppression } from '../../../server/notify/suppression/suppression.ts';
-import { checkOf, FsmHarness } from '../fsm-harness.ts';
+import { type Suppression, suppressedBy } from '../../../server/notify/suppression/suppression.ts';
+import { FsmHarness } from '../fsm-harness.ts';
+import { type CheckFields, setCheck } from './commands.ts';
 
 const delivered: DeliveryResult = { kind: 'delivered', detail: 'ok' };
 
@@ -16,7 +19,8 @@ export class CoreHarness {
   /** All attempts, in order. */
   readonly sent: Notice[] = [];
   answer: (notice: Notice) => DeliveryResult = () => delivered;
-  suppressedBy: (alert: Alert) => Suppression | null = () => null;
+  suppressedBy: (alert: Alert) => Suppression | null = (alert) =>
+    suppressedBy(this.fsm.fsm.state, alert, this.fsm.timeMs);
   waitingMax = 1_000;
   traits: Partial<ReceiverTraits> = {};
   core!: NotifyCore;
@@ -33,7 +37,14 @@ export class CoreHarness {
       {
         config: notifyConfigOf(this.#settings),
         receivers: (this.#settings.receivers ?? []).map(({ name }) => ({
-          ...{ name, refreshMs: null, refreshResolvedMs: 0, ungrouped: false, waitingMax: this.waitingMax },
+          ...{
+            name,
+            refreshMs: null,
+            refreshResolvedMs: 0,
+            ungrouped: false,
+            isForPeople: false,
+            waitingMax: this.waitingMax,
+          },
           ...this.traits,
         })),
         logId: 'log-1234',
@@ -50,22 +61,8 @@ export class CoreHarness {
   }
 
   /** Registers an external node with one check, or changes its status. */
-  set(node: string, status: string, fields: { tags?: string[]; output?: string } = {}): void {
-    const host = {
-      id: '',
-      address: '10.1.0.1',
-      datacenter: 'dc1',
-      taggedAddresses: null,
-      meta: { rack: 'a1' },
-    };
-    const { output = `${node} is ${status}` } = fields;
-    this.fsm.commit({
-      kind: 'catalog.register',
-      v: 1,
-      node: { name: node, ...host, skipUpdate: false },
-      service: null,
-      checks: [{ ...checkOf('up', { status, output }), node, serviceName: '', serviceTags: [] }],
-    });
+  set(node: string, status: string, fields: CheckFields = {}): void {
+    this.fsm.commit(setCheck(node, status, fields));
     this.settle();
   }
 
@@ -77,12 +74,13 @@ export class CoreHarness {
     core.compare(this.#now);
     for (;;) {
       const changes = core.run(this.#now);
-      if (changes !== null) {
-        const { notices, put, remove } = changes;
+      for (const { put, remove } of changes ?? []) {
+        // Throws for a command that Raft would reject.
+        encode({ put, remove }, { bytesMax: commandBytesMax });
         for (const key of remove) fsm.fsm.state.notify.delete(key);
         for (const [key, value] of put) fsm.fsm.state.notify.set(key, value);
-        core.saved(notices);
       }
+      core.saved();
       const attempts = core.toSend(this.#now);
       for (const attempt of attempts) {
         this.sent.push(attempt.notice);

@@ -1,27 +1,16 @@
 import { expect, test } from 'vitest';
-import type { CommandBody } from '../../../proto/schema/command.ts';
 import type { NotifySettings } from '../../../proto/schema/notify.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
-import { checkOf } from '../fsm-harness.ts';
+import { restoreSnapshot, saveSnapshot } from '../snapshots.ts';
+import { setCheck } from './commands.ts';
 import { TestReceivers, webhook } from './receivers.ts';
 
 const oneReceiver: NotifySettings = { receivers: [webhook('ops')] };
 
-function checkBody(node: string, status: string): CommandBody {
-  const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
-  return {
-    kind: 'catalog.register',
-    v: 1,
-    node: { name: node, ...host, skipUpdate: false },
-    service: null,
-    checks: [{ ...checkOf('up', { status }), node, serviceName: '', serviceTags: [] }],
-  };
-}
-
-async function start(settings: NotifySettings, servers = 1) {
-  const cluster = new TestCluster('notify');
+async function start(settings: NotifySettings, servers = 1, seed = 'notify') {
+  const cluster = new TestCluster(seed);
   const receivers = new TestReceivers(settings);
-  cluster.notify = receivers;
+  cluster.notify = () => receivers;
   await cluster.grow(servers);
   // Until all servers have agreed on the command level.
   await cluster.settle(3_000);
@@ -30,7 +19,7 @@ async function start(settings: NotifySettings, servers = 1) {
     status: string,
     server: TestServer = cluster.servers.find((one) => one.isUp)!,
   ) => {
-    const call = server.rpc.call('catalog.write', { body: checkBody(node, status), idempotencyKey: null });
+    const call = server.rpc.call('catalog.write', { body: setCheck(node, status), idempotencyKey: null });
     await until(cluster, call);
   };
   return { cluster, receivers, set };
@@ -91,4 +80,23 @@ test('the heartbeat ends without a quorum, and one of the remaining servers tell
     'ops quorum_back 2: s1/ s2/ s3/',
   ]);
   expect(receivers.pings.length).toBeGreaterThan(beats);
+});
+
+test('after a restore, a new cluster notifies only the failures that the old one had not delivered', async () => {
+  const old = await start(oneReceiver);
+  await old.set('web', 'critical');
+  await old.cluster.settle(1_000);
+  old.receivers.answer = () => ({ kind: 'retry', reason: 'HTTP 503' });
+  await old.set('db', 'critical');
+  await old.cluster.settle(1_000);
+  const pieces = await until(old.cluster, saveSnapshot(old.cluster.servers[0]!.rpc));
+  const { cluster, receivers, set } = await start(oneReceiver, 1, 'new cluster');
+  await until(cluster, restoreSnapshot(cluster.servers[0]!.rpc, 'restore-1', pieces));
+  await cluster.settle(5_000);
+  expect(receivers.take()).toEqual(['ops firing 1: db/up']);
+  await set('web', 'passing');
+  await cluster.settle(1_000);
+  expect(receivers.received).toMatchObject([
+    { kind: 'resolved', incident: old.receivers.received[0]!.incident },
+  ]);
 });

@@ -11,8 +11,10 @@ import type { Violations } from './violations.ts';
 interface Arrival {
   readonly notification: Notification;
   readonly sender: object;
-  /** Whether the sender was told that it had arrived. */
+  /** Whether the sender got the answer. */
   isAnswered: boolean;
+  /** Whether the sender has had time to record the delivery in Raft. */
+  isRecorded: boolean;
 }
 
 export class NotificationsChecker {
@@ -20,9 +22,11 @@ export class NotificationsChecker {
   readonly #arrivals = new Map<string, Arrival>();
   /** Newest notification of each incident. */
   readonly #incidents = new Map<string, Notification>();
-  duplicates = 0;
+  readonly #onFirst: (notification: Notification) => void;
 
-  constructor(violations: Violations) {
+  /** `onFirst` gets the first arrival of each key. */
+  constructor(violations: Violations, onFirst: (notification: Notification) => void = () => {}) {
+    this.#onFirst = onFirst;
     this.#violations = violations;
   }
 
@@ -35,13 +39,13 @@ export class NotificationsChecker {
     const { key, receiver, incident, number, kind } = notification;
     const where = () => `${receiver} gets ${kind} ${number} of ${incident}`;
     const before = this.#arrivals.get(key);
-    const arrival = { notification, sender, isAnswered: false };
+    const arrival = { notification, sender, isAnswered: false, isRecorded: false };
     this.#arrivals.set(key, arrival);
     const answered = () => {
       arrival.isAnswered = true;
     };
     if (before !== undefined) {
-      this.duplicates += 1;
+      this.#check(!before.isRecorded, () => `${where()} again after its delivery was recorded`);
       this.#check(
         !before.isAnswered || before.sender !== sender,
         () => `${where()} again from the same leader`,
@@ -55,10 +59,22 @@ export class NotificationsChecker {
     const name = `${receiver} ${incident}`;
     const last = this.#incidents.get(name);
     this.#check(number === (last?.number ?? 0) + 1, () => `${where()} after ${last?.number ?? 'nothing'}`);
-    this.#check(last?.kind !== 'resolved', () => `${where()} after its end`);
-    this.#check(last !== undefined || kind === 'firing', () => `${where()} without its start`);
+    this.#check(last?.kind !== 'resolved' && last?.kind !== 'steady', () => `${where()} after its end`);
+    this.#check(
+      last !== undefined || ['firing', 'outage', 'flapping'].includes(kind),
+      () => `${where()} without its start`,
+    );
     this.#incidents.set(name, notification);
+    this.#onFirst(notification);
     return answered;
+  }
+
+  /** Returns a function to call when the deliveries until now must be in Raft. Afterwards no leader may repeat them. */
+  markerOfAnswered(): () => void {
+    const answered = [...this.#arrivals.values()].filter(({ isAnswered }) => isAnswered);
+    return () => {
+      for (const arrival of answered) arrival.isRecorded = true;
+    };
   }
 
   /**
@@ -66,12 +82,12 @@ export class NotificationsChecker {
    * when there is none.
    */
   difference(receiver: string, events: readonly HealthEvent[]): string {
-    const told = [...this.#incidents.values()].filter((each) => each.receiver === receiver);
+    const newest = [...this.#incidents.values()].filter((each) => each.receiver === receiver);
     const { started, open } = problemsOf(events);
-    const offsets = new Set(told.flatMap(({ alerts }) => alerts.map(({ offset }) => offset)));
+    const offsets = new Set(newest.flatMap(({ alerts }) => alerts.map(({ offset }) => offset)));
     const missing = started.find(({ Offset }) => !offsets.has(Offset));
-    if (missing !== undefined) return `${receiver} was not told about event ${missing.Offset}`;
-    const firing = told.flatMap(({ kind, alerts }) => (kind === 'resolved' ? [] : alerts.map(nameOf)));
+    if (missing !== undefined) return `${receiver} was not notified of event ${missing.Offset}`;
+    const firing = newest.flatMap(({ kind, alerts }) => (kind === 'resolved' ? [] : alerts.map(nameOf)));
     const expected = [...open].toSorted().join(', ');
     return firing.toSorted().join(', ') === expected
       ? ''
@@ -93,7 +109,7 @@ function problemsOf(events: readonly HealthEvent[]): { started: HealthEvent[]; o
   const open = new Set<string>();
   for (const event of events) {
     const transition = transitionOf(event);
-    if (transition === null) continue;
+    if (transition === null || transition.kind === 'outage') continue;
     const { node } = transition;
     if (transition.kind === 'problem') {
       if (!open.has(nameOf(transition))) started.push(event);

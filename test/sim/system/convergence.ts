@@ -9,8 +9,8 @@ export async function notConverged(system: WholeSystem): Promise<string> {
   const { referenceLog, subscribers } = system;
   const difference = await stateDifference(system);
   if (difference !== '') return difference;
-  const untold = notificationDifference(system);
-  if (untold !== '') return untold;
+  const missing = notificationDifference(system);
+  if (missing !== '') return missing;
   const behind = subscribers.find(({ at }) => at < referenceLog.last);
   return behind === undefined ? '' : `${behind.name} has ${behind.at} of ${referenceLog.last} events`;
 }

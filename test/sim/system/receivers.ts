@@ -5,7 +5,10 @@ import type { DeliveryResult, Receiver } from '../../../server/notify/notificati
 import type { NotificationsChecker } from '../checkers/notifications.ts';
 import type { SeededRandom } from '../machine/random.ts';
 
+/** Every problem is notified at once. `test/sim/notify` simulates groups, silences, dependencies, flapping and outages. */
 export const notifySettings: NotifySettings = {
+  routes: [{ receiver: ['steady', 'unsteady'], flapping: false }],
+  outage: { min: 1_000 },
   receivers: ['steady', 'unsteady'].map((name) => ({ type: 'webhook', name, url: 'https://example.com' })),
 };
 
@@ -18,9 +21,10 @@ export class SimReceivers {
     this.#checker = checker;
   }
 
-  /** `clock` is the process of the server, which identifies it. */
+  /** Called once per term of a leader. `clock` is its process. */
   make(name: string, clock: Clock): Receiver {
     const random = this.#random;
+    const sender = {};
     const wait = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
     return {
       name,
@@ -28,7 +32,7 @@ export class SimReceivers {
         const isUnsteady = name === 'unsteady';
         await wait(random.between(1, isUnsteady ? 300 : 20));
         if (isUnsteady && random.chance(0.3)) return { kind: 'retry', reason: 'HTTP 503' };
-        const answered = this.#checker.receive(notification, clock);
+        const answered = this.#checker.receive(notification, sender);
         await wait(random.between(1, isUnsteady ? 300 : 20));
         if (isUnsteady && random.chance(0.1)) return { kind: 'retry', reason: 'the connection was lost' };
         answered();

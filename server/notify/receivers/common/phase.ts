@@ -6,6 +6,7 @@ export type Phase = 'firing' | 'acknowledged' | 'resolved';
 const phases: Readonly<Record<NotificationKind, Phase>> = {
   firing: 'firing',
   repeat: 'firing',
+  partly_resolved: 'firing',
   flapping: 'firing',
   outage: 'firing',
   quorum_lost: 'firing',

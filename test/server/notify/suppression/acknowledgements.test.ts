@@ -8,7 +8,15 @@ import { TestCluster, until } from '../../cluster.ts';
 import { checkOf, FsmHarness, put, turned } from '../../fsm-harness.ts';
 
 function why({ fsm, timeMs }: FsmHarness, offset: number, incident = ''): string | null {
-  const alert = { node: 'web-1', check: 'http', service: '', name: '', labels: {}, offset, incident };
+  const alert = {
+    node: 'web-1',
+    check: 'http',
+    service: '',
+    name: '',
+    labels: {},
+    offset,
+    incidents: [incident],
+  };
   return suppressedBy(fsm.state, alert, timeMs)?.reason ?? null;
 }
 
@@ -77,6 +85,8 @@ test('the leader creates one key for links, and accepts only links that it has s
     return until(cluster, leader.handlers!.calls['notify.acknowledge'](params, peer));
   };
   const signature = new URL(ackUrl('http://a', keys[0]!, '1a2b3c4d-7')).searchParams.get('signature');
+  await expect(send({ signature })).rejects.toThrow('No open incident 1a2b3c4d-7');
+  leader.consensus.fsm.state.notify.set('incident/ops/1a2b3c4d-7', { id: '1a2b3c4d-7' });
   await send({ signature });
   await expect(send({ signature, incident: '1a2b3c4d-8' })).rejects.toMatchObject({ status: 403 });
   expect([...leader.consensus!.fsm.state.acknowledgements.keys()]).toEqual(['1a2b3c4d-7']);

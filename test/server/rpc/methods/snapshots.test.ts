@@ -1,10 +1,9 @@
-import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/codec.ts';
 import type { CommandBody } from '../../../../proto/schema/command.ts';
-import { SnapshotReader } from '../../../../proto/store/snapshot-file.ts';
 import { StateBuilder } from '../../../../server/fsm/snapshot.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
+import { saveSnapshot } from '../../snapshots.ts';
 
 function external(name: string): CommandBody {
   const node = { name, id: '', address: '10.0.0.9', datacenter: 'dc1', taggedAddresses: null, meta: null };
@@ -16,29 +15,8 @@ async function write(cluster: TestCluster, at: TestServer, body: CommandBody): P
 }
 
 /** The pieces of a snapshot that this server saves. */
-async function savedAt(cluster: TestCluster, server: TestServer, stale = false): Promise<Uint8Array[]> {
-  const collect = async () => {
-    const parts: Uint8Array[] = [];
-    let about: { size: number; sha256: string } | undefined;
-    for await (const item of server.rpc.stream('snapshot.save', { stale })) {
-      if ('bytes' in item) parts.push(item.bytes);
-      else about = item;
-    }
-    return { about: about!, bytes: Buffer.concat(parts) };
-  };
-  const { about, bytes } = await until(cluster, collect());
-  expect([bytes.length, createHash('sha256').update(bytes).digest('hex')]).toEqual([
-    about.size,
-    about.sha256,
-  ]);
-  const { reader } = await SnapshotReader.from({
-    read: async (position, length) => bytes.subarray(position, position + length),
-    size: async () => bytes.length,
-    close: async () => {},
-  });
-  const pieces: Uint8Array[] = [];
-  for (let piece = await reader.next(); piece; piece = await reader.next()) pieces.push(piece);
-  return pieces;
+function savedAt(cluster: TestCluster, server: TestServer, stale = false): Promise<Uint8Array[]> {
+  return until(cluster, saveSnapshot(server.rpc, stale));
 }
 
 /** Further kinds of records. */

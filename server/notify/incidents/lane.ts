@@ -1,0 +1,32 @@
+/** A lane decides which problems share an incident. It has one open incident, and its notifications are sent in order. */
+import type { Target } from './routing.ts';
+
+export const laneKinds = [
+  /** One node or check. */
+  'single',
+  /** The problems with the same values of `group`. */
+  'group',
+  /** A node, check or group that is flapping. Its problems last until they are steady. */
+  'flapping',
+  /** The members of one outage. */
+  'outage',
+  /** All problems that start while the receiver would get too many notifications. */
+  'overflow',
+] as const;
+export type LaneKind = (typeof laneKinds)[number];
+
+export interface Lane {
+  readonly name: string;
+  readonly kind: LaneKind;
+  /** Of an outage, such as `datacenter dc1`. */
+  readonly scope?: string | undefined;
+}
+
+export const overflowLane: Lane = { name: '*', kind: 'overflow' };
+
+/** Outages and the overflow contain problems of several routes. */
+const sharedTimes = { groupWaitMs: 0, groupIntervalMs: 60_000 };
+
+export function groupTimesOf({ kind }: Lane, target: Target): typeof sharedTimes {
+  return kind === 'outage' || kind === 'overflow' ? sharedTimes : target;
+}

@@ -1,0 +1,32 @@
+/** Raft commands that cause and suppress notifications. */
+import type { CommandBody } from '../../../proto/schema/command.ts';
+import { checkOf } from '../fsm-harness.ts';
+
+export interface CheckFields {
+  readonly output?: string;
+  /** Of the node. */
+  readonly meta?: Readonly<Record<string, string>>;
+}
+
+/** Registers an external node with the check `up`, or changes its status. */
+export function setCheck(
+  node: string,
+  status: string,
+  { output = `${node} is ${status}`, meta = {} }: CheckFields = {},
+): CommandBody {
+  const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta };
+  return {
+    kind: 'catalog.register',
+    v: 1,
+    node: { name: node, ...host, skipUpdate: false },
+    service: null,
+    checks: [{ ...checkOf('up', { status, output }), node, serviceName: '', serviceTags: [] }],
+  };
+}
+
+/** Silences the nodes that match the pattern for a day. The pattern is also the id. */
+export function silenceNodes(node: string): CommandBody {
+  const match = { node, service: '', check: '', tag: '', labels: {} };
+  const times = { startMs: null, durationMs: 86_400_000, recurring: null };
+  return { kind: 'silence.put', v: 1, silence: { id: node, by: 'ann', reason: 'upgrade', match, ...times } };
+}
