@@ -9,6 +9,8 @@ export interface Mutant {
   readonly bug: string;
   /** Simulates the whole system with these kinds of faults. Default: simulates the servers. */
   readonly faults?: readonly SystemFaultKind[];
+  /** Simulates notifications. */
+  readonly notify?: true;
   readonly file: string;
   readonly from: string;
   readonly to: string;

@@ -1,7 +1,14 @@
 import { coreMutants } from './core-mutants.ts';
 import type { Mutant } from './mutant.ts';
+import { notifyMutants } from './notify-mutants.ts';
 import { pastMutants } from './past-mutants.ts';
 import { shellMutants } from './shell-mutants.ts';
 import { systemMutants } from './system-mutants.ts';
 
-export const mutants: readonly Mutant[] = [...coreMutants, ...shellMutants, ...pastMutants, ...systemMutants];
+export const mutants: readonly Mutant[] = [
+  ...coreMutants,
+  ...shellMutants,
+  ...pastMutants,
+  ...systemMutants,
+  ...notifyMutants,
+];

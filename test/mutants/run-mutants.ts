@@ -1,4 +1,5 @@
 /** Runs in a copy of the sources with a mutant: simulates seeds until a rule is violated, and prints the violation as JSON. */
+import { runNotifySeed } from '../sim/notify/run-notify.ts';
 import { runServerSeed } from '../sim/servers/run-servers.ts';
 import { isSystemFaultKind } from '../sim/system/faults.ts';
 import { runSystemSeed } from '../sim/system/run-system.ts';
@@ -7,11 +8,15 @@ const [first, count, minutes] = process.argv.slice(2, 5).map(Number) as [number,
 const faults = (process.argv[5] ?? '').split(',').filter(isSystemFaultKind);
 let detected: { seed: number; rule: string; text: string } | null = null;
 for (let seed = first; seed < first + count && detected === null; seed++) {
-  const { violations } =
-    faults.length > 0
-      ? await runSystemSeed({ seed, minutes, faults })
-      : await runServerSeed({ seed, nodes: 5, minutes });
+  const { violations } = await simulate(seed);
   const [violation] = violations;
   if (violation !== undefined) detected = { seed, ...violation };
 }
 console.log(JSON.stringify(detected));
+
+function simulate(seed: number) {
+  if (process.argv[5] === 'notify') return runNotifySeed({ seed, minutes });
+  return faults.length > 0
+    ? runSystemSeed({ seed, minutes, faults })
+    : runServerSeed({ seed, nodes: 5, minutes });
+}

@@ -12,7 +12,7 @@ export interface Detection {
   readonly text: string;
 }
 
-const folders = ['agent', 'checks', 'proto', 'server', 'test/sim', 'test/mutants'];
+const folders = ['agent', 'checks', 'proto', 'server', 'test/server', 'test/sim', 'test/mutants'];
 /** A mutant with an endless loop is detected by this timeout. */
 const timeoutMs = 600_000;
 
@@ -57,7 +57,7 @@ export class MutantTree {
         `${first}`,
         `${count}`,
         `${minutes}`,
-        mutant?.faults?.join() ?? '',
+        mutant?.notify ? 'notify' : (mutant?.faults?.join() ?? ''),
       ];
       const result = await execa('node', args, { cwd: this.#path, timeout: timeoutMs, reject: false });
       if (result.timedOut) return { seed: first, rule: 'liveness', text: 'the simulation does not end' };

@@ -1,10 +1,13 @@
-/** Runs one seed of any of the three simulations and describes the result as text, for `run.ts` and its workers. */
+/** Runs one seed of any of the simulations and describes the result as text, for `run.ts` and its workers. */
+
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
+import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatServerRun, runServerSeed } from './servers/run-servers.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
 
 export interface SeedOptions {
   readonly gossip: boolean;
+  readonly notify: boolean;
   readonly nodes: number;
   readonly minutes: number;
   /** Servers only; see `ServerRunOptions`. */
@@ -28,6 +31,7 @@ export interface SeedResult {
 }
 
 export async function runSeed(seed: string, options: SeedOptions): Promise<SeedResult> {
+  if (options.notify) return await runNotify(seed, options);
   if (options.system !== undefined) return await runSystem(seed, options);
   return options.gossip ? runGossip(seed, options) : await runServers(seed, options);
 }
@@ -37,6 +41,19 @@ function runGossip(seed: string, { nodes, minutes }: SeedOptions): SeedResult {
   const { failures, faultLog, packets, traceHash } = runGossipSeed(options);
   const summary = `${nodes} members, ${faultLog.length} faults, ${packets} packets, trace ${traceHash}`;
   return { seed, failures, timeline: faultLog, summary, repeat: repeatCommand(options) };
+}
+
+async function runNotify(seed: string, { minutes }: SeedOptions): Promise<SeedResult> {
+  const { violations, timeline, counts } = await runNotifySeed({ seed, minutes });
+  return {
+    seed,
+    failures: violations.map(({ rule, text }) => `${rule}: ${text}`),
+    timeline,
+    summary: Object.entries(counts)
+      .map(([kind, count]) => `${count} ${kind}`)
+      .join(', '),
+    repeat: repeatNotifyRun({ seed, minutes }),
+  };
 }
 
 async function runSystem(seed: string, { minutes, agents, system }: SeedOptions): Promise<SeedResult> {
@@ -53,7 +70,10 @@ async function runSystem(seed: string, { minutes, agents, system }: SeedOptions)
   };
 }
 
-async function runServers(seed: string, { gossip: _, ...rest }: SeedOptions): Promise<SeedResult> {
+async function runServers(
+  seed: string,
+  { gossip: _, notify: __, ...rest }: SeedOptions,
+): Promise<SeedResult> {
   const options = { seed, ...rest };
   const { violations, timeline, counts, traceHash, configuration } = await runServerSeed(options);
   const { operations, transitions, faults, faultClasses, elections, events } = counts;

@@ -10,6 +10,7 @@ const usage = `Simulates a cluster in virtual time, with random faults that depe
 npm run sim -- [OPTIONS]            servers with simplified agents, clients and gossip
 npm run sim -- --gossip [OPTIONS]   the gossip of many members
 npm run sim -- --system [OPTIONS]   whole agents and servers
+npm run sim -- --notify [OPTIONS]   notifications of three servers
 
 --seed SEED         default: random
 --seeds COUNT       runs COUNT seeds, starting with the number SEED
@@ -39,10 +40,11 @@ async function main(): Promise<void> {
     console.log(usage);
     return;
   }
-  const { gossip, system, 'early-batch': earlyBatch } = values;
+  const { gossip, system, notify, 'early-batch': earlyBatch } = values;
   const count = integer('seeds', values.seeds, 1);
   const options: SeedOptions = {
     gossip,
+    notify,
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
     minutes: positive('minutes', values.minutes ?? (gossip ? '2' : '1')),
     ...(values.agents !== undefined && { agents: integer('agents', values.agents, 1) }),
@@ -60,7 +62,8 @@ async function main(): Promise<void> {
       },
     }),
   };
-  const simulated = system ? 'whole agents and servers' : gossip ? 'gossip' : 'servers';
+  const servers = notify ? 'notifications' : 'servers';
+  const simulated = system ? 'whole agents and servers' : gossip ? 'gossip' : servers;
   console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
   if (count === 1) {
     report(await runSeed(values.seed, options));
@@ -87,6 +90,7 @@ function parseOptions() {
         help: flag,
         gossip: flag,
         system: flag,
+        notify: flag,
         seed: { type: 'string', default: String(Date.now() % 1_000_000) },
         seeds: { type: 'string', default: '1' },
         nodes: text,

@@ -1,0 +1,63 @@
+/** Bugs in notifications. */
+import type { Mutant } from './mutant.ts';
+
+const bugs: readonly Mutant[] = [
+  {
+    name: 'delivery-not-recorded',
+    bug: 'the next leader sends delivered notifications again',
+    file: 'server/notify/core.ts',
+    from: '    this.#changes.remove(noticeKey(sequence), unitOf(notice));\n',
+    to: '',
+  },
+  {
+    name: 'notice-not-saved',
+    bug: 'notifications that wait are lost with the leader',
+    file: 'server/notify/core.ts',
+    from: '    this.#changes.put(noticeKey(notice.sequence), notice, unitOf(notice));\n',
+    to: '',
+  },
+  {
+    name: 'incident-not-saved',
+    bug: 'the next leader notifies open problems again',
+    file: 'server/notify/core.ts',
+    from: '    this.#touched.add(incident);\n',
+    to: '',
+  },
+  {
+    name: 'notices-out-of-order',
+    bug: 'a notification does not wait for the earlier ones of its incident',
+    file: 'server/notify/core.ts',
+    from: 'lane: lane.name,',
+    to: 'lane: lane.name + number,',
+  },
+  {
+    name: 'silence-ignored',
+    bug: 'silenced problems are notified',
+    file: 'server/notify/suppression/suppression.ts',
+    from: '(silence) => activeUntil(silence, nowMs))',
+    to: '() => null)',
+  },
+  {
+    name: 'dependency-ignored',
+    bug: 'problems are notified while their parent is down',
+    file: 'server/notify/suppression/suppression.ts',
+    from: 'causeOf(state.catalog, alert)',
+    to: 'null',
+  },
+  {
+    name: 'recovery-silenced',
+    bug: 'a silence suppresses the end of a notified problem',
+    file: 'server/notify/incidents/incident.ts',
+    from: 'if (recovered.length === 0) return null;',
+    to: 'if (this.#areSuppressed(recovered, now)) return null;',
+  },
+  {
+    name: 'restore-forgets-incidents',
+    bug: 'a restore replaces the records of notifications with older ones',
+    file: 'server/notify/records.ts',
+    from: 'return new Map(present);',
+    to: 'return new Map(restored);',
+  },
+];
+
+export const notifyMutants = bugs.map((bug): Mutant => ({ ...bug, notify: true }));

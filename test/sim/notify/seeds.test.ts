@@ -1,0 +1,16 @@
+/** A few seeds of the simulation of notifications. `npm run sim -- --notify --seed 1 --seeds 100` runs more. */
+import { expect, test } from 'vitest';
+import { repeatNotifyRun, runNotifySeed } from './run-notify.ts';
+
+test('notifications arrive once, in order and with their end, and none for silenced or dependent problems', async () => {
+  const covered: string[] = [];
+  for (const seed of [1, 2, 3]) {
+    const options = { seed, minutes: 1 };
+    const { violations, counts } = await runNotifySeed(options);
+    expect(violations, `repeat with: ${repeatNotifyRun(options)}`).toEqual([]);
+    covered.push(...Object.keys(counts));
+  }
+  expect(covered).toEqual(
+    expect.arrayContaining(['kill', 'partition', 'quorum loss', 'restore', 'outage', 'flapping']),
+  );
+});
