@@ -15,6 +15,7 @@ const longRounds = [
   'cluster',
   'demo',
   'kill-loop',
+  'notifications',
   'operator',
   'raft-cases',
   'snapshot',

@@ -87,9 +87,9 @@ export class ServerFleet {
   }
 
   /** `net` is the third byte of the addresses. Resolves when all servers have the same leader. */
-  static async start(net: number, count: number): Promise<ServerFleet> {
+  static async start(net: number, count: number, moreFlags: readonly string[] = []): Promise<ServerFleet> {
     const fleet = new ServerFleet(net, await mkdtemp(join(tmpdir(), 'rollcall-bench-')));
-    const flags = ['--server', '--bootstrap-expect', `${count}`];
+    const flags = ['--server', '--bootstrap-expect', `${count}`, ...moreFlags];
     for (let number = 1; number <= count; number++) {
       fleet.servers.push(fleet.#start(`server-${number}`, flags));
     }
