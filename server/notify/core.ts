@@ -164,9 +164,10 @@ export class NotifyCore {
       outbox.take(now.elapsedMs, this.#savedSequence),
     );
     return attempts.filter((attempt) => {
-      if (!this.#isUnknown(attempt.notice)) return true;
-      const reason = 'not sent, because the receiver never got the notification about its start';
-      this.settle(attempt, '', { kind: 'rejected', reason }, now);
+      const start = this.#failedStartOf(attempt.notice)?.result;
+      if (start === undefined) return true;
+      const reason = `not sent, because the first notification failed: ${start.detail}`;
+      this.settle(attempt, start.title, { kind: 'rejected', reason }, now);
       return false;
     });
   }
@@ -292,10 +293,10 @@ export class NotifyCore {
     }
   }
 
-  /** The end of a problem whose start could not be delivered. */
-  #isUnknown({ kind, receiver, incident }: Notice): boolean {
-    if (kind !== 'resolved' || this.#failed.size === 0) return false;
-    return [...this.#failed.values()].some(
+  /** For the end of an incident: its first notification, if that could not be delivered. */
+  #failedStartOf({ kind, receiver, incident }: Notice): FailedNotice | undefined {
+    if (kind !== 'resolved' && kind !== 'steady') return undefined;
+    return [...this.#failed.values()].find(
       ({ notice }) => notice.receiver === receiver && notice.incident === incident && notice.number === 1,
     );
   }

@@ -78,8 +78,8 @@ export interface Notification {
 export const alertsMax = 20;
 
 export type DeliveryResult =
-  /** `detail` is the answer for people, such as `HTTP 200`. */
-  | { readonly kind: 'delivered'; readonly detail: string }
+  /** `detail` is the answer for people, such as `HTTP 200`. `warning` names a part that failed, for `rollcall notify status`. */
+  | { readonly kind: 'delivered'; readonly detail: string; readonly warning?: string }
   /** Another attempt may succeed. `afterMs`: what the receiver asked for (`Retry-After`). */
   | { readonly kind: 'retry'; readonly reason: string; readonly afterMs?: number }
   /** Another attempt would fail too. */

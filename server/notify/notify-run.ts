@@ -36,6 +36,8 @@ const page = { limit: 500, bytesMax: 1024 * 1024 };
 const behindMsMax = 3 * 60 * 60 * 1000;
 /** Time until a write is repeated that the servers did not accept. */
 const retryMs = 1_000;
+/** Failures of one receiver are logged at most this often. */
+const warningIntervalMs = 600_000;
 const waitMsMax = 60_000;
 /** Receivers that people read: more than this number of messages at once would not help them. */
 const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set(['slack', 'email', 'ntfy']);
@@ -52,6 +54,8 @@ export class NotifyRun {
   readonly #skipsEvents: boolean;
   readonly #stopped = new AbortController();
   readonly #wake: Notifier;
+  /** By receiver. */
+  readonly #nextWarningMs = new Map<string, number>();
   #core: NotifyCore | null = null;
   #sending = 0;
   /** No new notifications are sent until it stops, or reads the records in Raft again. */
@@ -222,7 +226,18 @@ export class NotifyRun {
     });
     const result = await this.#receivers.get(attempt.notice.receiver)!.send(notification, signal);
     // The next leader sends it again, with the same key.
-    if (!signal.aborted) core.settle(attempt, notification.title, result, this.#now());
+    if (signal.aborted) return;
+    core.settle(attempt, notification.title, result, this.#now());
+    if (result.kind !== 'delivered') this.#warn(notification.receiver, result.reason);
+  }
+
+  #warn(receiver: string, reason: string): void {
+    const { clock, logger } = this.#ports;
+    if (clock.nowMs() < (this.#nextWarningMs.get(receiver) ?? 0)) return;
+    this.#nextWarningMs.set(receiver, clock.nowMs() + warningIntervalMs);
+    logger.warn(
+      `receiver ${receiver} did not accept a notification: ${reason}; see \`rollcall notify status\``,
+    );
   }
 
   async #wait(core: NotifyCore): Promise<void> {

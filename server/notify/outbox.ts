@@ -25,7 +25,9 @@ const sendingMax = 8;
 const retryMs = { first: 1_000, max: 60_000 };
 /** Limit of the back-off while the receiver accepts other notices. Otherwise one with bad luck would wait for minutes. */
 const workingRetryMsMax = 4_000;
-const unreachableAfter = 10;
+/** Failed attempts in a row after which the status shows the receiver as unreachable, and after which it is probed. */
+const unreachableAfter = 3;
+const probingAfter = 10;
 
 export type Outcome = 'delivered' | 'failed' | 'retry';
 
@@ -67,7 +69,7 @@ export class Outbox {
 
   /** A few notices that always fail must not slow down the others, so they only have their own back-off. */
   get #isProbing(): boolean {
-    return this.isUnreachable && this.#failedLanes.size >= sendingMax;
+    return this.#failures >= probingAfter && this.#failedLanes.size >= sendingMax;
   }
 
   /** Unix milliseconds of the oldest notice; null when none waits. */
@@ -130,7 +132,7 @@ export class Outbox {
       this.#succeededMs = nowMs;
       this.#failedLanes.clear();
       this.#probeAtMs = 0;
-      this.#lastError = result.kind === 'rejected' ? result.reason : '';
+      this.#lastError = result.kind === 'rejected' ? result.reason : (result.warning ?? '');
     }
     this.#remove(lane, notice.lane);
     return result.kind === 'delivered' ? 'delivered' : 'failed';
@@ -160,14 +162,15 @@ export class Outbox {
     waiting.attempts += 1;
     this.#failures += 1;
     if (this.#failedLanes.size < sendingMax) this.#failedLanes.add(waiting.notice.lane);
-    this.#lastError = reason;
+    this.#lastError =
+      afterMs === undefined ? reason : `${reason} (Retry-After: ${Math.ceil(afterMs / 1_000)} s)`;
     const isWorking = nowMs - this.#succeededMs < retryMs.max;
     waiting.notBeforeMs =
       nowMs + this.#backOff(waiting.attempts, isWorking ? workingRetryMsMax : retryMs.max);
     // What the receiver asks for is meant for all requests.
     if (afterMs !== undefined) this.#retryAfterMs = nowMs + afterMs;
     if (!this.#isProbing) return;
-    const pauseMs = this.#backOff(this.#failures - unreachableAfter + 1);
+    const pauseMs = this.#backOff(this.#failures - probingAfter + 1);
     this.#probeAtMs = nowMs + pauseMs;
     // The pause of the receiver replaces those of its notices.
     waiting.notBeforeMs = 0;

@@ -1,5 +1,4 @@
 /** `notify`: rules that involve several keys, and the configuration for the server. The schema is in `proto/schema/notify.ts`. */
-import { isDeepStrictEqual } from 'node:util';
 import {
   type NotifyConfig,
   type NotifySettings,
@@ -43,8 +42,9 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
   }
   const checkNames = (path: Path, given: string | readonly string[] = []) => {
     const unknown = [given].flat().find((name) => !names.includes(name));
-    if (unknown === undefined || !complete) return;
-    report('error', path, `there is no receiver "${unknown}"`, suggest(unknown, names));
+    if (unknown === undefined) return;
+    const message = `there is no receiver "${unknown}"${complete ? '' : ' in these files'}`;
+    report(complete ? 'error' : 'warning', path, message, suggest(unknown, names));
   };
   checkNames(['on_quorum_loss'], settings.on_quorum_loss);
   for (const [index, route] of routes.entries()) {
@@ -53,30 +53,38 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
     if ((route.escalate_after === undefined) !== (route.escalate_to === undefined)) {
       report('error', ['routes', index], 'needs both escalate_after and escalate_to, or neither of them');
     }
+    const twice = [route.receiver].flat().find((name) => [route.escalate_to].flat().includes(name));
+    if (twice !== undefined) {
+      report(
+        'error',
+        ['routes', index, 'escalate_to'],
+        `"${twice}" is notified at once by this route: use repeat, or name another receiver`,
+      );
+    }
   }
   if (routes.length > 0) checkRoutes(notifyConfigOf(settings), String(read(tree, 'datacenter')), report);
 }
 
 type Report = (level: 'error' | 'warning', path: Path, message: string) => void;
 
-/** A route that can never match is a mistake: somebody relies on it. */
+/** A route that can never match is an error, because its author expects notifications. */
 function checkRoutes(
   { routes, receivers, onQuorumLoss }: NotifyConfig,
   datacenter: string,
   report: Report,
 ): void {
-  for (const [index, { match, receivers: told }] of routes.entries()) {
+  for (const [index, { match, receivers: names }] of routes.entries()) {
     if (match.datacenter?.every((pattern) => !matchesGlob(pattern, datacenter))) {
       const message = `can never match: the servers are in datacenter ${datacenter}`;
       report('error', ['routes', index, 'match', 'datacenter'], message);
     }
-    const earlier = told.map((name) =>
+    const earlier = names.map((name) =>
       routes
         .slice(0, index)
         .findIndex((each) => each.receivers.includes(name) && includesAll(each.match, match)),
     );
     if (earlier.includes(-1)) continue;
-    const message = `can never match: routes[${earlier[0]}] sends all of it to ${told.join(' and ')}, and the first route wins`;
+    const message = `can never match: routes[${earlier[0]}] sends all of it to ${names.join(' and ')}, and the first route wins`;
     report('error', ['routes', index], message);
   }
   const used = [
@@ -85,15 +93,27 @@ function checkRoutes(
   ];
   for (const [index, { name }] of receivers.entries()) {
     if (!used.includes(name))
-      report('warning', ['receivers', index], `no route names "${name}": it is never told anything`);
+      report('warning', ['receivers', index], `no route names "${name}": it gets no notifications`);
   }
 }
 
 /** Whether everything that `narrow` matches also matches `wide`. Finds only simple cases. */
 function includesAll(wide: RouteMatch, narrow: RouteMatch): boolean {
-  return Object.entries(wide).every(([key, wanted]) =>
-    isDeepStrictEqual(wanted, narrow[key as keyof RouteMatch]),
+  const narrower = patternsOf(narrow);
+  const covers = (pattern: string, other: string) =>
+    pattern === other || (!pattern.includes('?') && matchesGlob(pattern, other));
+  return [...patternsOf(wide)].every(([field, patterns]) =>
+    narrower.get(field)?.every((other) => patterns.some((pattern) => covers(pattern, other))),
   );
+}
+
+/** By field, such as `node` or `labels.team`. */
+function patternsOf({ labels = {}, meta = {}, ...fields }: RouteMatch): Map<string, readonly string[]> {
+  return new Map([
+    ...Object.entries(fields),
+    ...Object.entries(labels).map(([name, patterns]) => [`labels.${name}`, patterns] as const),
+    ...Object.entries(meta).map(([name, patterns]) => [`meta.${name}`, patterns] as const),
+  ]);
 }
 
 /** The tree is valid. */

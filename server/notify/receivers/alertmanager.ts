@@ -37,7 +37,8 @@ function combined(results: readonly DeliveryResult[], urls: readonly string[]): 
   const delivered = results.find(({ kind }) => kind === 'delivered');
   if (delivered !== undefined) {
     if (failures.length === 0) return delivered;
-    return { kind: 'delivered', detail: `not to every peer: ${failures.join('; ')}` };
+    const warning = `not to every peer: ${failures.join('; ')}`;
+    return { kind: 'delivered', detail: warning, warning };
   }
   const isFinal = results.every(({ kind }) => kind === 'rejected');
   return { kind: isFinal ? 'rejected' : 'retry', reason: failures.join('; ') };

@@ -43,7 +43,7 @@ export function makeReceiver(config: ReceiverConfig, ports: ReceiverPorts): Rece
 }
 
 function redacted(result: DeliveryResult, secrets: readonly string[]): DeliveryResult {
-  return result.kind === 'delivered'
-    ? { ...result, detail: redact(result.detail, secrets) }
-    : { ...result, reason: redact(result.reason, secrets) };
+  if (result.kind !== 'delivered') return { ...result, reason: redact(result.reason, secrets) };
+  const { kind, detail, warning } = result;
+  return { kind, detail: redact(detail, secrets), ...(warning && { warning: redact(warning, secrets) }) };
 }

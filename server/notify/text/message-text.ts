@@ -85,8 +85,8 @@ function capitalized(text: string): string {
 }
 
 /** `Since 03:12 UTC (12 min)`, or `From 03:12 to 03:24 UTC (12 min)`; '' without alerts. */
-export function timeOf({ alerts }: Content, atMs: number): string {
-  if (alerts.length === 0) return '';
+export function timeOf({ alerts, kind }: Content, atMs: number): string {
+  if (alerts.length === 0 || kind === 'quorum_back') return '';
   const { startMs, endMs } = spanOf(alerts);
   const start = clockTime(startMs, atMs);
   const duration = durationOf(alerts, atMs);

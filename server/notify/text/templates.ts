@@ -40,7 +40,7 @@ const values: Readonly<Record<NotificationPlaceholder, (content: Content, atMs: 
   duration: ({ alerts }, atMs) => durationOf(alerts, atMs),
   context: ({ context = '' }) => context,
   output: ({ alerts, total }) => (total === 1 ? (alerts[0]?.output.trim() ?? '') : ''),
-  members: (content) => (content.total > 1 ? memberLines(content) : ''),
+  members: (content) => (content.total > 1 && content.kind !== 'quorum_back' ? memberLines(content) : ''),
   total: ({ total }) => `${total}`,
   kind: ({ kind }) => kind,
   severity: ({ severity }) => severity,
