@@ -91,7 +91,7 @@ const alertmanager = z.strictObject({
       'must be a list of URLs',
     )
     .min(1, 'must name at least one URL')
-    .describe('Base URL of every Alertmanager of the cluster: they do not tell each other about alerts.'),
+    .describe('Base URL of every Alertmanager of the cluster: they do not share alerts.'),
   labels: z
     .record(
       z.string().regex(/^[a-zA-Z_][a-zA-Z0-9_]*$/, 'a label name has only letters, digits and _'),

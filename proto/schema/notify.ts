@@ -1,4 +1,4 @@
-/** `notify` in the configuration of servers: who is told what. The receivers have their own schema in `notify-receivers.ts`. */
+/** `notify` in the configuration of servers: routes, texts and the outage guard. The receivers have their own schema in `notify-receivers.ts`. */
 import { z } from 'zod';
 import { parseDuration } from '../text/duration.ts';
 import { findTemplateError } from './notify-placeholders.ts';
@@ -35,7 +35,7 @@ export interface RouteConfig {
   readonly resolved: boolean;
   /** False: every change of a flapping check is notified. */
   readonly flapping: boolean;
-  /** Who is told when nobody has acknowledged the problem after this time. */
+  /** Receivers that are notified if the problem is not acknowledged after this time. */
   readonly escalation: { readonly afterMs: number; readonly receivers: readonly string[] } | null;
 }
 
@@ -48,7 +48,7 @@ export interface NotifyConfig {
   readonly templates: { readonly title?: string; readonly text?: string };
   readonly outage: OutageConfig;
   readonly heartbeat: { readonly url: string; readonly intervalMs: number } | null;
-  /** Receivers that the servers tell directly when they have lost their quorum. */
+  /** Receivers that the servers notify directly when they have lost their quorum. */
   readonly onQuorumLoss: readonly string[];
 }
 
@@ -95,7 +95,7 @@ const match = z
 const route = z.strictObject({
   receiver: texts.describe('Name of a receiver, or a list of names.'),
   match: match.optional().describe('What this route selects; default: everything.'),
-  delay: duration(0, '0s').optional().describe('Tell only problems that last so long. Default: 0s.'),
+  delay: duration(0, '0s').optional().describe('Notify only problems that last this long. Default: 0s.'),
   group: z
     .union([z.string().min(1), z.array(z.string().min(1))], 'must be a text or a list of texts')
     .optional()
@@ -107,18 +107,20 @@ const route = z.strictObject({
     .describe('How long the first notification of a group waits for more problems. Default: 5s.'),
   group_interval: duration(1_000, '1s')
     .optional()
-    .describe('Minimum time until new problems of the group are told. Default: 1m.'),
+    .describe('Minimum time between notifications about changes in a group. Default: 1m.'),
   repeat: duration(60_000, '1m')
     .optional()
-    .describe('Tell it again after this time while it lasts and nobody has acknowledged it. Default: never.'),
-  resolved: z.boolean().optional().describe('Also tell when the problem is over. Default: true.'),
+    .describe(
+      'Repeat the notification at this interval until the problem ends or is acknowledged. Default: never.',
+    ),
+  resolved: z.boolean().optional().describe('Also notify the end of the problem. Default: true.'),
   flapping: z
     .boolean()
     .optional()
     .describe('Send one notification while a check is flapping, instead of one per change. Default: true.'),
   escalate_after: duration(1_000, '1s')
     .optional()
-    .describe('If nobody has acknowledged the problem after this time, escalate_to is told.'),
+    .describe('If the problem is not acknowledged after this time, escalate_to is notified.'),
   escalate_to: texts.optional().describe('Name of a receiver, or a list of names.'),
 });
 
@@ -137,11 +139,11 @@ const share = z
 export const notifySchema = z
   .strictObject({
     page_url: httpUrl.describe('Address of the web page, for links in notifications.'),
-    receivers: z.array(receiverConfig).describe('Who can be told.'),
+    receivers: z.array(receiverConfig).describe('Destinations of notifications.'),
     routes: z
       .array(route)
       .describe(
-        'Who is told what. Each receiver gets a problem by the first route that names it. Default: everything critical to all receivers.',
+        'Which receivers get which problems. Each receiver gets a problem by the first route that names it. Default: everything critical to all receivers.',
       ),
     templates: z
       .strictObject({
@@ -159,14 +161,14 @@ export const notifySchema = z
         within: duration(1_000, '1s').describe('Default: 1m.'),
       })
       .partial()
-      .describe('When many failures are told as one outage.'),
+      .describe('When many failures are notified as one outage.'),
     heartbeat: z
       .strictObject({
         url: httpUrl.describe('Receives a GET request while the servers work.'),
         interval: duration(1_000, '1s').optional().describe('Default: 1m.'),
       })
       .describe('A service outside that raises an alarm when the heartbeat ends.'),
-    on_quorum_loss: texts.describe('Receivers that are told when the servers have lost their quorum.'),
+    on_quorum_loss: texts.describe('Receivers that are notified when the servers have lost their quorum.'),
   })
   .partial();
 export type NotifySettings = z.infer<typeof notifySchema>;

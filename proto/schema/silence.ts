@@ -1,4 +1,4 @@
-/** Silences: notifications that nobody wants for some time. The event log contains their events all the same. */
+/** Silences suppress notifications for some time. The events are still written to the event log. */
 import { z } from 'zod';
 
 const pattern = z.string().max(512);

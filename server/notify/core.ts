@@ -1,5 +1,5 @@
 /**
- * Decides who is told what and when. It does no I/O and reads no clock: the leader gives it events, the time and the answers of the
+ * Decides which notifications to send. It does no I/O and reads no clock: the leader gives it events, the time and the answers of the
  * receivers, writes its records to Raft and sends what it returns.
  *
  *     event ──▶ incident ──▶ notice ──▶ saved in Raft ──▶ sent ──▶ result saved in Raft
@@ -111,7 +111,7 @@ export class NotifyCore {
     }
   }
 
-  /** The events up to `offset` are not available: the catalog tells what has changed. */
+  /** The events up to `offset` are not available: the catalog shows what has changed. */
   skip(offset: number): void {
     this.#position = { ...this.#position, offset };
     this.#toCompare = 'all';
@@ -301,7 +301,7 @@ export class NotifyCore {
     );
   }
 
-  /** A delivered notification contains what earlier ones of the same incident would have told. */
+  /** A delivered notification replaces the failed ones of its incident. */
   #forgetFailed({ receiver, incident }: Notice): void {
     for (const [sequence, { notice }] of this.#failed) {
       if (notice.receiver !== receiver || notice.incident !== incident) continue;

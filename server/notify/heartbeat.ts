@@ -1,6 +1,6 @@
 /**
  * Requests an address outside of the cluster while the servers work. The service there, such as healthchecks.io, raises an alarm when the
- * requests end, so that somebody is told when all servers are down.
+ * requests end, for example because all servers are down.
  */
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import type { Logger } from '../../proto/logger.ts';

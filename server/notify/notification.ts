@@ -33,7 +33,7 @@ export type NotificationKind =
   /** A check changes its status too often. */
   | 'flapping'
   | 'steady'
-  /** Somebody has acknowledged the problem; `text` says who. */
+  /** The problem was acknowledged; `note` has the name. */
   | 'acknowledged'
   /** A large share of the nodes or checks failed at once. */
   | 'outage'
@@ -88,7 +88,7 @@ export type DeliveryResult =
 export interface Receiver {
   readonly name: string;
   /**
-   * The receiver forgets what it is not told again (Alertmanager): while an incident lasts, its newest notification is sent again
+   * The receiver keeps alerts in memory only (Alertmanager): while an incident lasts, its newest notification is sent again
    * at this interval, under the same key. Milliseconds.
    */
   readonly refreshMs?: number;

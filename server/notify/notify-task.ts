@@ -1,4 +1,4 @@
-/** Tells the receivers about problems while this server is the leader. The next leader continues from the records in Raft. */
+/** Notifies the receivers about problems while this server is the leader. The next leader continues from the records in Raft. */
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify.ts';
 import type { NotifyCore } from './core.ts';

@@ -1,5 +1,5 @@
 /**
- * Tells the receivers in `on_quorum_loss` when the servers have had no leader for a minute. Nothing can be written to Raft then, so of
+ * Notifies the receivers in `on_quorum_loss` when the servers have had no leader for a minute. Nothing can be written to Raft then, so of
  * the servers that are left only the one with the lowest id sends, and it repeats what was not delivered.
  */
 import { messageOf } from '../../proto/errors.ts';
@@ -37,8 +37,8 @@ export class QuorumAlarm {
   readonly #ports: QuorumAlarmPorts;
   readonly #stopped = new AbortController();
   #leaderlessMs = 0;
-  /** What the receivers were told about this loss, by name. */
-  readonly #told = new Set<string>();
+  /** Names of the receivers that were notified of this loss. */
+  readonly #notified = new Set<string>();
   #loss: Loss | null = null;
 
   constructor(ports: QuorumAlarmPorts) {
@@ -63,27 +63,28 @@ export class QuorumAlarm {
         ? 0
         : this.#leaderlessMs + Math.min(clock.nowMs() - startMs, 2 * checkMs);
       try {
-        if (hasLeader()) await this.#tellEnd(signal);
-        else if (this.#leaderlessMs >= leaderlessMsMin) await this.#tellLoss(signal);
+        if (hasLeader()) await this.#notifyEnd(signal);
+        else if (this.#leaderlessMs >= leaderlessMsMin) await this.#notifyLoss(signal);
       } catch (error) {
-        logger.error(`the receivers were not told about the quorum: ${messageOf(error)}`);
+        logger.error(`the receivers were not notified of the quorum: ${messageOf(error)}`);
       }
     }
   }
 
-  async #tellLoss(signal: AbortSignal): Promise<void> {
+  async #notifyLoss(signal: AbortSignal): Promise<void> {
     const settings = this.#ports.notify.config();
-    const names = settings?.onQuorumLoss.filter((name) => !this.#told.has(name)) ?? [];
+    const names = settings?.onQuorumLoss.filter((name) => !this.#notified.has(name)) ?? [];
     if (settings === null || names.length === 0 || !this.#isFirst()) return;
     this.#loss ??= this.#describe();
     await Promise.all(names.map((name) => this.#send(settings, name, 'quorum_lost', signal)));
   }
 
-  async #tellEnd(signal: AbortSignal): Promise<void> {
+  async #notifyEnd(signal: AbortSignal): Promise<void> {
     const settings = this.#ports.notify.config();
-    if (settings === null) this.#told.clear();
-    else await Promise.all([...this.#told].map((name) => this.#send(settings, name, 'quorum_back', signal)));
-    if (this.#told.size === 0) this.#loss = null;
+    if (settings === null) this.#notified.clear();
+    else
+      await Promise.all([...this.#notified].map((name) => this.#send(settings, name, 'quorum_back', signal)));
+    if (this.#notified.size === 0) this.#loss = null;
   }
 
   /** Whether this server has the lowest id of those that gossip can reach. */
@@ -134,10 +135,10 @@ export class QuorumAlarm {
     const notice = { ...common, ...(this.#loss ?? this.#describe()) };
     const result = await receiver?.send(notificationOf(notice, config, { logId, linkKey: '' }), signal);
     if (result?.kind === 'retry') {
-      logger.warn(`${name} was not told about the quorum: ${result.reason}`);
+      logger.warn(`${name} was not notified of the quorum: ${result.reason}`);
       await sleep(clock, retryMs, signal);
-    } else if (isLoss) this.#told.add(name);
-    else this.#told.delete(name);
+    } else if (isLoss) this.#notified.add(name);
+    else this.#notified.delete(name);
   }
 
   async #receiver({ receivers }: NotifyConfig, name: string): Promise<Receiver | null> {

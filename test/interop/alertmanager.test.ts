@@ -1,4 +1,4 @@
-/** The Alertmanager receiver against two real Alertmanagers. Their webhook shows what people are told. */
+/** The Alertmanager receiver against two real Alertmanagers. Their webhook shows what they send on. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -14,7 +14,7 @@ import { alert, firing, resolved, send } from '../server/notify/receivers/notifi
 
 const program = 'prometheus-alertmanager';
 
-interface Told {
+interface Notified {
   readonly peer: string;
   readonly status: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -62,15 +62,15 @@ class Peer {
 }
 
 describeWithPeers('Alertmanager', [program], () => {
-  const told: Told[] = [];
+  const notified: Notified[] = [];
   const people = createServer((request, response) => {
     let text = '';
     request.setEncoding('utf8').on('data', (part) => {
       text += part;
     });
     request.on('end', () => {
-      const { alerts } = JSON.parse(text) as { alerts: Omit<Told, 'peer'>[] };
-      told.push(...alerts.map((one) => ({ ...one, peer: request.url ?? '' })));
+      const { alerts } = JSON.parse(text) as { alerts: Omit<Notified, 'peer'>[] };
+      notified.push(...alerts.map((one) => ({ ...one, peer: request.url ?? '' })));
       response.end();
     });
   });
@@ -109,21 +109,21 @@ describeWithPeers('Alertmanager', [program], () => {
   });
 
   const config = () => ({ type: 'alertmanager', urls: peers.map(({ url }) => url) }) as const;
-  const toldBy = (peer: string) => told.filter((one) => one.peer === peer);
+  const sentBy = (peer: string) => notified.filter((one) => one.peer === peer);
 
-  test('people are told the failure and its end once, with the text', async () => {
+  test('each peer sends the failure and its end once, with the text', async () => {
     const labels = { 'cost-center': 'a "b" \\c', datacenter: 'dc1' };
     const name = 'Disk\n/var';
     const odd = { ...firing, alerts: [{ ...alert, name, labels }] };
     expect(await send(config(), odd)).toEqual({ kind: 'delivered', detail: 'HTTP 200' });
     await Promise.all(
-      ['/one', '/two'].map((peer) => until(`${peer} tells it`, () => toldBy(peer).length > 0)),
+      ['/one', '/two'].map((peer) => until(`${peer} sends it`, () => sentBy(peer).length > 0)),
     );
     await send(config(), odd);
     await send(config(), { ...resolved, alerts: [{ ...resolved.alerts[0]!, name, labels }] });
     for (const peer of ['/one', '/two']) {
-      await until(`${peer} tells the end`, () => toldBy(peer).length > 1);
-      expect(toldBy(peer)).toMatchObject([
+      await until(`${peer} sends the end`, () => sentBy(peer).length > 1);
+      expect(sentBy(peer)).toMatchObject([
         { status: 'firing', labels: { alertname: name, node: 'web-1', cost_center: 'a "b" \\c' } },
         { status: 'resolved', annotations: { summary: resolved.title, description: resolved.text } },
       ]);

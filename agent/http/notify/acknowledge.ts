@@ -1,5 +1,5 @@
 /**
- * `/v1/notify/ack`: somebody takes care of a failure, so it is not notified again.
+ * `/v1/notify/ack`: an acknowledged failure is not repeated or escalated.
  *
  * Messages have a signed link to it, which needs no token. Chat programs and mail scanners open every link of a message, so `GET` only
  * shows a page with a button, and `POST` acknowledges.
@@ -31,12 +31,12 @@ async function acknowledge(request: ApiRequest, { rpc }: RouteContext): Promise<
 /** The page sends the name as a form. Buttons in notifications (ntfy) send no body. */
 async function acknowledgeByLink(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
   const form = new URLSearchParams(request.body.toString('utf8'));
-  const by = (form.get('by') ?? request.get('by')).trim().slice(0, 256) || 'somebody with the link';
+  const by = (form.get('by') ?? request.get('by')).trim().slice(0, 256) || 'a recipient of the link';
   const incident = incidentOf(request);
   const signature = request.get('signature');
   await rpc.call('notify.acknowledge', { incident, node: '', check: '', by, signature });
   return page(
-    `<p>Incident ${escapeHtml(incident)} is taken by ${escapeHtml(by)}. It is not notified again.</p>`,
+    `<p>Incident ${escapeHtml(incident)} is acknowledged by ${escapeHtml(by)}. It is not notified again.</p>`,
   );
 }
 
@@ -44,7 +44,7 @@ function showPage(request: ApiRequest): ApiResponse {
   return page(`<form method="post">
 <p>Incident ${escapeHtml(incidentOf(request))}</p>
 <p><label>Your name <input name="by" maxlength="100" required autofocus autocomplete="username"></label></p>
-<p><button>I take care of it</button></p>
+<p><button>Acknowledge</button></p>
 </form>`);
 }
 

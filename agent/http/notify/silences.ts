@@ -1,4 +1,4 @@
-/** `/v1/silences`: for some time, nobody is notified of the failures that match. */
+/** `/v1/silences`: matching failures are not notified for some time. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../proto/schema/silence.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';

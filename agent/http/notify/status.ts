@@ -1,4 +1,4 @@
-/** `/v1/notify`: what the receivers of notifications were told. */
+/** `/v1/notify`: the state of the receivers, and the newest notifications. */
 import type { NotificationResult, ReceiverStatus } from '../../../proto/rpc.ts';
 import { json } from '../response.ts';
 import type { Routes } from '../route.ts';

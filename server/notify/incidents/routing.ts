@@ -1,4 +1,4 @@
-/** Which receivers are told about a problem, and how. */
+/** Which receivers are notified of a problem, and how. */
 import type { NotifyConfig, RouteConfig, RouteMatch, Severity } from '../../../proto/schema/notify.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
 
@@ -18,7 +18,7 @@ export interface Subject {
   readonly meta: Readonly<Record<string, string>>;
 }
 
-/** How one receiver is told about the problems that match. */
+/** How one receiver is notified of the problems that match. */
 export interface Target {
   readonly receiver: string;
   readonly delayMs: number;
@@ -28,7 +28,7 @@ export interface Target {
   readonly repeatMs: number | null;
   readonly resolved: boolean;
   readonly flapping: boolean;
-  /** Part of `delayMs`: how long others had time to acknowledge the problem. 0: told at once. */
+  /** Part of `delayMs`: how long others had time to acknowledge the problem. 0: notified at once. */
   readonly escalatesAfterMs: number;
 }
 

@@ -31,7 +31,7 @@ export type Transition =
       readonly output: string;
       readonly atMs: number;
     }
-  /** Somebody takes care of an incident, or of a check or node if `incident` is ''. */
+  /** An operator has acknowledged an incident, or a check or node if `incident` is ''. */
   | {
       readonly kind: 'acknowledged';
       readonly incident: string;
@@ -79,7 +79,7 @@ export function severityOf(status: string): Severity | 'none' | 'unknown' {
   }
 }
 
-/** Null: the event is no reason to tell anybody. */
+/** Null: the event does not affect notifications. */
 export function transitionOf(event: HealthEvent): Transition | null {
   const {
     Kind,

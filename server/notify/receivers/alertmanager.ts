@@ -11,7 +11,7 @@ import { type HttpOptions, post, request } from './common/http-post.ts';
 import type { MakeReceiver } from './ports.ts';
 
 const refreshMs = 60_000;
-/** As long as in Prometheus. An Alertmanager that restarts before `group_interval` has passed forgets an end that it has told nobody. */
+/** As long as in Prometheus. An Alertmanager that restarts before `group_interval` has passed forgets an end that it has not sent on. */
 const refreshResolvedMs = 900_000;
 
 interface Options extends HttpOptions {
@@ -29,7 +29,7 @@ export const alertmanager: MakeReceiver<'alertmanager'> = (config, ports) => ({
   },
 });
 
-/** One peer is enough: the next refresh tells the others. */
+/** One peer is enough: the next refresh reaches the others. */
 function combined(results: readonly DeliveryResult[], urls: readonly string[]): DeliveryResult {
   const failures = results.flatMap((result, index) =>
     result.kind === 'delivered' ? [] : [`${new URL(urls[index]!).host}: ${result.reason}`],

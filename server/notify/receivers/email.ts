@@ -70,7 +70,7 @@ async function sendMail(
       opportunisticTLS: mode === 'optional',
       tls: {
         secureContext,
-        // Without a required encryption, a wrong certificate is better than none. Many local relays have one that nobody has signed.
+        // Without a required encryption, a wrong certificate is better than none. Many local relays have a self-signed one.
         rejectUnauthorized: !tls.skipVerify && (mode !== 'optional' || tls.caFile !== ''),
         ...(tls.serverName === '' ? {} : { servername: tls.serverName }),
       },

@@ -1,4 +1,4 @@
-/** Acknowledgements: somebody takes care of a failure, so it is not notified again. */
+/** Acknowledgements: an acknowledged failure is not repeated or escalated. */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
 /** What was acknowledged: an incident, or a check of a node (the node itself if `check` is ''). */

@@ -68,7 +68,7 @@ function failuresOf(catalog: Catalog, dependency: Dependency, ownNode: string): 
   return isDown(row) ? [{ node: name, check }] : nodeFailures(catalog, name);
 }
 
-/** An external node has no agent, so its own checks tell whether it is down. */
+/** An external node has no agent, so its own checks show whether it is down. */
 function nodeFailures(catalog: Catalog, name: string): readonly Failure[] {
   const row = catalog.node(name);
   if (row === undefined) return [];

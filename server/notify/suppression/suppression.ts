@@ -1,6 +1,6 @@
 /**
- * Why nobody is notified of an alert at this time. The events are in the log in any case, and somebody who was told of a failure is also
- * told of its end.
+ * Why an alert is not notified at this time. Its events are in the log in any case, and a receiver that got a failure is also
+ * notified of its end.
  */
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';

@@ -18,7 +18,7 @@ export function evidenceSentence(evidence: unknown): string {
   ]);
   witnesses.delete(declaredBy);
   const others =
-    witnesses.size === 0 ? '; nobody else confirmed it' : `, and neither did ${joinNames([...witnesses])}`;
+    witnesses.size === 0 ? '; no other agent confirmed it' : `, and neither did ${joinNames([...witnesses])}`;
   return `${declaredBy} got no answer from ${address}${others}.`;
 }
 

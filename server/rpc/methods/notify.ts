@@ -1,4 +1,4 @@
-/** Notifications: what was told, what waits, and what failed. */
+/** Notifications: what was delivered, what waits, and what failed. */
 import { z } from 'zod';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';

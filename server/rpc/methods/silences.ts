@@ -55,7 +55,7 @@ export function silenceMethods(context: MethodContext) {
   };
 }
 
-/** Tells an operator whether the patterns match what was meant. */
+/** Shows an operator whether the patterns match what was meant. */
 async function countAffected(
   state: Readonly<State>,
   match: SilenceMatch,

@@ -17,7 +17,7 @@ function acknowledge(harness: CoreHarness, target: { incident?: string; node?: s
   harness.settle();
 }
 
-test('a receiver is told once who takes care of a problem, and then only its end', () => {
+test('a receiver gets the acknowledgement once, and then only the end', () => {
   const harness = routed();
   harness.set('web', 'critical');
   const { incident } = harness.sent[0]!;
@@ -34,7 +34,7 @@ test('a receiver is told once who takes care of a problem, and then only its end
   expect(harness.take()).toEqual(['ops firing 1: web (1)']);
 });
 
-test('a problem that somebody takes in time does not escalate', () => {
+test('a problem that is acknowledged in time does not escalate', () => {
   const harness = routed({ escalate_after: '15m', escalate_to: 'boss' });
   harness.set('web', 'critical');
   harness.set('db', 'critical');
@@ -43,7 +43,7 @@ test('a problem that somebody takes in time does not escalate', () => {
   expect(harness.take().filter((line) => line.startsWith('boss'))).toEqual(['boss firing 1: db (1)']);
 });
 
-test('a group is taken when all its problems are, and a new one is told', () => {
+test('a group is acknowledged when all its problems are, and a new one is notified', () => {
   const harness = routed({ group: 'datacenter', group_wait: '1s', group_interval: '1m' });
   for (const node of ['a', 'b']) harness.set(node, 'critical');
   harness.pass(2_000);
@@ -57,7 +57,7 @@ test('a group is taken when all its problems are, and a new one is told', () => 
   expect(harness.take()).toEqual(['ops firing 3: c a b (3)']);
 });
 
-test('an acknowledged warning that becomes critical is told', () => {
+test('an acknowledged warning that becomes critical is notified', () => {
   const harness = routed();
   harness.set('web', 'warning');
   acknowledge(harness, { node: 'web', check: 'up' });

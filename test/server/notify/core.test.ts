@@ -13,7 +13,7 @@ function routed(route: Partial<Route> = {}, ...names: string[]): CoreHarness {
   return new CoreHarness({ receivers, routes: [{ receiver: 'ops', ...route }] });
 }
 
-test('a problem that is shorter than `delay` is not told', () => {
+test('a problem that is shorter than `delay` is not notified', () => {
   const harness = routed({ delay: '30s' });
   harness.set('web', 'critical');
   harness.pass(20_000);
@@ -27,7 +27,7 @@ test('a problem that is shorter than `delay` is not told', () => {
   expect(harness.take()).toEqual(['ops firing 1: web (1)']);
 });
 
-test('a warning that becomes critical is told again, and the other way round it is not', () => {
+test('a warning that becomes critical is notified again, and the other way round it is not', () => {
   const harness = routed();
   for (const status of ['warning', 'critical', 'warning', 'critical', 'passing']) harness.set('web', status);
   expect(harness.take()).toEqual([
@@ -37,7 +37,7 @@ test('a warning that becomes critical is told again, and the other way round it 
   ]);
 });
 
-test('a receiver of critical problems is told the end when only a warning is left', () => {
+test('a receiver of critical problems gets the end when only a warning is left', () => {
   const harness = routed({ match: { severity: 'critical' } });
   for (const status of ['warning', 'critical', 'warning']) harness.set('web', status);
   expect(harness.sent.at(-1)?.alerts[0]).toMatchObject({ status: 'warning', output: 'web is warning' });
@@ -58,7 +58,7 @@ test('many failures of a group are one notification, and so are later ones and t
   expect(harness.take()).toEqual(['ops resolved 3: web-0 web-1 web-2 (42)']);
 });
 
-test('`repeat` tells it again while it lasts and nobody has acknowledged it', () => {
+test('`repeat` repeats the notification until it is acknowledged', () => {
   const harness = routed({ repeat: '1h' });
   harness.set('web', 'critical');
   harness.pass(2 * 60 * minuteMs);
@@ -70,7 +70,7 @@ test('`repeat` tells it again while it lasts and nobody has acknowledged it', ()
   expect(harness.take()).toEqual(['ops resolved 4: web (1)']);
 });
 
-test('nobody is told about a problem that was silenced until its end', () => {
+test('a problem that was silenced until its end is not notified', () => {
   const harness = routed();
   harness.suppressedBy = () => ({ kind: 'silence', reason: 'upgrade' });
   harness.set('web', 'critical');
@@ -85,7 +85,7 @@ test('nobody is told about a problem that was silenced until its end', () => {
   expect(harness.take()).toEqual(['ops resolved 2: db (1)']);
 });
 
-test('what recovers soon after its cause is not told', () => {
+test('what recovers soon after its cause is not notified', () => {
   const harness = routed();
   harness.suppressedBy = ({ node }) => (node === 'web' ? { kind: 'dependency', reason: 'db is down' } : null);
   harness.set('db', 'critical');
@@ -99,7 +99,7 @@ test('what recovers soon after its cause is not told', () => {
   expect(harness.take()).toEqual(['ops firing 1: db (1)', 'ops resolved 2: db (1)']);
 });
 
-test('without an acknowledgement, the next receiver is told after `escalate_after`, and is told the end', () => {
+test('without an acknowledgement, the next receiver is notified after `escalate_after`, and gets the end', () => {
   const harness = routed({ escalate_after: '15m', escalate_to: 'boss' }, 'boss');
   harness.set('web', 'critical');
   harness.pass(14 * minuteMs);
@@ -115,7 +115,7 @@ test('without an acknowledgement, the next receiver is told after `escalate_afte
   expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
 });
 
-test('a receiver that is down for hours gets everything in order, with few attempts, and holds up nobody else', () => {
+test('a receiver that is down for hours gets everything in order, with few attempts, and delays no other receiver', () => {
   const harness = new CoreHarness({ receivers: [webhook('ops'), webhook('other')] });
   harness.answer = ({ receiver }) =>
     receiver === 'ops' ? { kind: 'retry', reason: 'HTTP 503' } : { kind: 'delivered', detail: '' };
@@ -138,7 +138,7 @@ test('a receiver that is down for hours gets everything in order, with few attem
   expect(texts.indexOf('ops resolved 2: web (1)')).toBeGreaterThan(texts.indexOf('ops firing 1: web (1)'));
 });
 
-test('problems that start while too much waits for a receiver are told together', () => {
+test('problems that start while too much waits for a receiver are notified together', () => {
   const harness = new CoreHarness({ receivers: [webhook('ops')], outage: { min: 1_000 } });
   harness.waitingMax = 10;
   harness.restart();
@@ -148,8 +148,8 @@ test('problems that start while too much waits for a receiver are told together'
   harness.take();
   harness.answer = () => ({ kind: 'delivered', detail: '' });
   harness.pass(5 * minuteMs);
-  const told = harness.sent.filter(({ kind }) => kind === 'firing');
-  expect(told.at(-1)!.total + 10).toBe(500);
+  const notified = harness.sent.filter(({ kind }) => kind === 'firing');
+  expect(notified.at(-1)!.total + 10).toBe(500);
   for (let n = 0; n < 500; n++) harness.set(`web-${n}`, 'passing');
   const ended = harness.sent.filter(({ kind }) => kind.endsWith('resolved'));
   expect(ended.reduce((sum, { total }) => sum + total, 0)).toBe(500);
@@ -172,7 +172,7 @@ test('the end of a problem is not sent when its start was rejected, and a retry 
   ).toEqual([]);
 });
 
-test('a problem from before the first start is told once, also by later leaders', () => {
+test('a problem from before the first start is notified once, also by later leaders', () => {
   const harness = routed({ delay: '10s' });
   harness.fsm.fsm.state.notify.clear();
   harness.set('web', 'critical');
@@ -186,7 +186,7 @@ test('a problem from before the first start is told once, also by later leaders'
   expect(harness.take()).toEqual([]);
 });
 
-test('a receiver that forgets is told again, also the end, until the next problem', () => {
+test('a receiver that forgets is notified again, also the end, until the next problem', () => {
   const harness = routed();
   harness.traits = { refreshMs: minuteMs, refreshResolvedMs: 15 * minuteMs, ungrouped: true };
   harness.restart();

@@ -25,7 +25,7 @@ async function start(settings: NotifySettings, servers = 1, seed = 'notify') {
   return { cluster, receivers, set };
 }
 
-test('a failed check is told once, and so is its recovery', async () => {
+test('a failed check is notified once, and so is its recovery', async () => {
   const { cluster, receivers, set } = await start(oneReceiver);
   await set('web', 'passing');
   await set('web', 'critical');
@@ -36,7 +36,7 @@ test('a failed check is told once, and so is its recovery', async () => {
   expect(receivers.take()).toEqual(['ops resolved 2: web/up']);
 });
 
-test('the next leader does not tell again what was told, and tells what was not', async () => {
+test('the next leader sends only what was not delivered', async () => {
   const { cluster, receivers, set } = await start(oneReceiver, 3);
   await set('web', 'critical');
   await cluster.settle(1_000);
@@ -59,7 +59,7 @@ test('the next leader does not tell again what was told, and tells what was not'
   expect(receivers.take().sort()).toEqual(['ops resolved 2: db/up', 'ops resolved 2: web/up']);
 });
 
-test('the heartbeat ends without a quorum, and one of the remaining servers tells about it once', async () => {
+test('the heartbeat ends without a quorum, and one of the remaining servers notifies it once', async () => {
   const heartbeat = { url: 'https://example.com/beat', interval: '10s' };
   const { cluster, receivers } = await start({ ...oneReceiver, heartbeat, on_quorum_loss: 'ops' }, 5);
   await cluster.settle(30_000);

@@ -45,7 +45,7 @@ export async function post(
 }
 
 /**
- * Rejects with a NetworkError. Redirects are not followed: the message and its secrets would go to an address that nobody has
+ * Rejects with a NetworkError. Redirects are not followed: the message and its secrets would go to an address that is not
  * configured.
  */
 export async function request(

@@ -13,7 +13,7 @@ export interface Answer {
 const retryAfterMsMax = 900_000;
 
 /**
- * Only errors about the content are final. All others, such as a wrong token, end when somebody corrects the configuration or the
+ * Only errors about the content are final. All others, such as a wrong token, end when an operator corrects the configuration or the
  * other side, and the notification is still needed then.
  */
 export function resultOf({ status, headers, body }: Answer, nowMs: number): DeliveryResult {

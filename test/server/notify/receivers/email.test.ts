@@ -94,7 +94,7 @@ test('a port that does not begin with TLS is named', async () => {
   });
 });
 
-test('a local relay with a certificate that nobody has signed gets mail', async () => {
+test('a local relay with a self-signed certificate gets mail', async () => {
   const { port, mails } = await mailServer({ authOptional: true });
   expect(await send({ ...mailbox, server: `localhost:${port}`, tls: 'optional' })).toMatchObject({
     kind: 'delivered',

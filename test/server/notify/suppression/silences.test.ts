@@ -58,7 +58,7 @@ test('a recurring silence may begin at the time of its start', () => {
   expect(activeAt(silence, '2026-03-02T03:00:00Z')).toBe('2026-03-02T05:00:00.000Z');
 });
 
-test('the leader tells which recurring silences apply, also after changes and when its clock is set back', () => {
+test('the leader determines which recurring silences apply, also after changes and when its clock is set back', () => {
   const daily = silenceOf({ id: 'daily', recurring: { cron: '0 3 * * *', timezone: 'UTC', endMs: null } });
   const late = silenceOf({ id: 'late', recurring: { cron: '0 4 * * *', timezone: 'UTC', endMs: null } });
   const recurring = new RecurringSilences();

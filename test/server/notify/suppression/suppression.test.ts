@@ -66,7 +66,7 @@ test('maintenance mode of a node or service suppresses their failures', () => {
   expect(fleet.why('web-1', 'disk')).toBe('maintenance: new kernel');
 });
 
-test('failures are marked in the event log while nobody is notified of them, but their ends are not', () => {
+test('failures are marked in the event log while they are suppressed, but their ends are not', () => {
   const fleet = new Fleet();
   fleet.commit({ kind: 'level.raise', v: 1, level: 2 });
   const silence = { id: 'a', by: 'ann', reason: 'new disks', startMs: null, durationMs: 60_000 };

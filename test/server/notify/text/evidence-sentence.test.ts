@@ -26,7 +26,7 @@ test('a refused connection and a lonely observer are named', () => {
     'The agent has stopped: 10.0.0.5:8301 refuses connections (seen by web-3).',
   );
   expect(evidenceSentence({ ...evidence, reason: 'timeout' })).toBe(
-    'web-3 got no answer from 10.0.0.5:8301; nobody else confirmed it.',
+    'web-3 got no answer from 10.0.0.5:8301; no other agent confirmed it.',
   );
 });
 
