@@ -19,8 +19,8 @@ test('all examples in docs/notifications.md are valid, and each type of receiver
     const tree = parseConfigText('example.yaml', block, problems)!;
     validateSettings(tree, problems);
     expect(problems.sorted([]), block).toEqual([]);
-    const { notify } = toPlain(tree) as { notify: { receivers?: ReadonlyArray<{ type: string }> } };
-    return notify.receivers?.map(({ type }) => type) ?? [];
+    const { notify } = toPlain(tree) as { notify?: { receivers?: ReadonlyArray<{ type: string }> } };
+    return notify?.receivers?.map(({ type }) => type) ?? [];
   });
   expect(new Set(types)).toEqual(new Set(receiverTypes));
 });

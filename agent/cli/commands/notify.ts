@@ -80,9 +80,10 @@ async function status(options: SharedOptions, io: Io): Promise<void> {
   const header = ['Receiver', 'Reachable', 'Waiting', 'Open', 'Delivered', 'Failed', 'Last error'];
   await io.print(formatTable(header, rows, { display: io.display, optional: ['Delivered'] }));
   // A terminal has no room for the end of the error, which has the cause.
-  for (const { Name, Reachable, LastError } of isTerminal(io.display) ? found.Receivers : []) {
-    if (!Reachable) await io.print(`\n${stripControlChars(`${Name}: ${LastError}`)}\n`);
+  for (const { Name, LastError } of isTerminal(io.display) ? found.Receivers : []) {
+    if (LastError !== '') await io.print(`\n${stripControlChars(`${Name}: ${LastError}`)}\n`);
   }
+  if (found.Lag > 0) await io.print(`\nEvents that are not processed yet: ${found.Lag}\n`);
   if (found.Recent.length > 0) await io.print(`\n${resultTable(found.Recent.slice(0, shownMax), io)}`);
 }
 
