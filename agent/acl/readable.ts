@@ -1,10 +1,13 @@
 /** The catalog and the members as one token may read them, for DNS, whose clients send no token. */
 import { Access, fullAccess } from '../../proto/acl/access.ts';
 import { Authorizer } from '../../proto/acl/authorizer.ts';
+import { isExpected } from '../../proto/errors.ts';
 import type { CallMethod, Rpc, RpcCalls } from '../../proto/rpc.ts';
 import type { Membership } from '../gossip/membership.ts';
 import type { AccessControl } from './access-control.ts';
 import { filterRows } from './filter-rows.ts';
+
+const noAccess = new Access(new Authorizer([], 'deny'), '', '');
 
 interface Readable {
   readonly rpc: Rpc;
@@ -17,7 +20,7 @@ export function readable(
   secret: () => string,
 ): Readable {
   /** Members are read without waiting, so they use the rights of the last query. */
-  let access: Access = new Access(new Authorizer([], 'deny'), '', '');
+  let access = noAccess;
   const isReadable = ({ name }: { readonly name: string }) => access.allows('node:read', name);
   return {
     membership: {
@@ -35,7 +38,12 @@ export function readable(
         params: RpcCalls[M]['params'],
         options?: Parameters<Rpc['call']>[2],
       ): Promise<RpcCalls[M]['answer']> => {
-        access = await accessControl.accessOf(secret());
+        try {
+          access = await accessControl.accessOf(secret());
+        } catch (error) {
+          if (isExpected(error, 'TOKEN_UNKNOWN')) access = noAccess;
+          throw error;
+        }
         const answer = await rpc.call(method, params, options);
         if (method !== 'catalog.query' || access === fullAccess) return answer;
         const { query } = params as RpcCalls['catalog.query']['params'];

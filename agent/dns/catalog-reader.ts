@@ -2,7 +2,7 @@
  * Reads what DNS answers need from the catalog, and caches it. Without a reachable server the agent answers from
  * the cache. Names that the catalog does not have are not cached, so that queries for random names need no memory.
  */
-import { ExpectedError } from '../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/ports.ts';
 import type { CatalogQuery, CatalogRows, Rpc } from '../../proto/rpc.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
@@ -109,9 +109,12 @@ export class CatalogReader {
     const call = this.#call(key, query, select).then((items) => ({ items, current: true }));
     if (entry === undefined || !allowStale || ageMs > maxStaleMs) return call;
     const cached = { items: entry.items, current: false };
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       const timer = clock.after(cachedAfterMs, () => resolve(cached));
-      call.then(resolve, () => resolve(cached)).finally(() => timer.cancel());
+      // The cache is for unreachable servers, not for a token that they have rejected.
+      const onError = (error: unknown) =>
+        isExpected(error, 'TOKEN_UNKNOWN') ? reject(error) : resolve(cached);
+      call.then(resolve, onError).finally(() => timer.cancel());
     });
   }
 

@@ -1,6 +1,7 @@
 /** `/v1/health/values/NODE?check=ID`: what a check has measured within the last day. Only the agent that runs the check has these values. */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { ValueSeries } from '../../proto/rpc.ts';
+import { requireCheckRead } from '../acl/require-check-read.ts';
 import type { ApiRequest } from './request.ts';
 import { type ApiResponse, json } from './response.ts';
 import type { RouteContext, Routes } from './route.ts';
@@ -15,6 +16,7 @@ async function values(request: ApiRequest, { facts, local, rpc }: RouteContext):
   const check = request.get('check');
   if (check === '')
     throw new ExpectedError('BAD_REQUEST', 'Missing check: it is the id of a check of the node');
+  await requireCheckRead(request.access, rpc, node, check);
   const found =
     node === facts.node ? local.values.of(check) : (await rpc.call('agent.values', { node, check })).values;
   return json({ Node: node, Check: check, Values: found.map(valueJson) });

@@ -9,10 +9,18 @@ import type { Route } from './route.ts';
 const shown: ReadonlySet<Permission> = new Set(['node:read', 'service:read', 'event:read', 'operator:read']);
 
 /** Returns why the request is refused, or null. `route` is undefined if there is none for the method and path. */
-export function readOnlyReason(method: string, path: string, route: Route | undefined): string | null {
+export function readOnlyReason(
+  method: string,
+  path: string,
+  query: URLSearchParams,
+  route?: Route,
+): string | null {
   if (!readMethods.has(method)) {
     return 'this address is read-only: send changes to the HTTP API of an agent (ports.http or ports.https)';
   }
+  // Only one subscriber at a time gets the events of a cursor.
+  if (query.has('cursor'))
+    return 'this address is read-only: cursors need the HTTP API of an agent (ports.http or ports.https)';
   if (route === undefined || isShown(path, route)) return null;
   return `${path} is not available at this read-only address: use the HTTP API of an agent (ports.http or ports.https)`;
 }

@@ -17,6 +17,7 @@ const timeoutMs = 65_000;
 /** `?check=ID` */
 async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const node = request.required('Missing node name');
+  request.access.require('node:write', node);
   const check = request.get('check');
   if (check === '')
     throw new ExpectedError('BAD_REQUEST', 'Missing check: it is the id of a check of the node');
@@ -38,6 +39,7 @@ async function run(request: ApiRequest, context: RouteContext): Promise<ApiRespo
 /** `?enable=true|false[&service=ID][&reason=TEXT]` */
 async function maintenance(request: ApiRequest, { facts, local, rpc }: RouteContext): Promise<ApiResponse> {
   const node = request.required('Missing node name');
+  request.access.require('node:write', node);
   const wanted = {
     service: request.get('service'),
     enable: parseEnable(request),

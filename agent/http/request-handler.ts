@@ -73,7 +73,7 @@ export class RequestHandler {
     const route = methods?.get(method);
     const denied =
       deniedReason(request, path, this.#context.config()) ??
-      (this.#readOnly ? readOnlyReason(method, path, route) : null);
+      (this.#readOnly ? readOnlyReason(method, path, query, route) : null);
     if (denied !== null) return text(403, denied);
     const streams = route?.streams ?? false;
     watchBody(request, streams);

@@ -66,7 +66,9 @@ export async function startHttp(
   const handler = new RequestHandler(context, active, restrictions);
   server.on('request', (request, response) => void handler.handle(request, response));
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => rejectRequest(error, socket as Socket));
-  const endWebSockets = restrictions.statusPage ? () => {} : acceptWebSockets(server, context);
+  const endWebSockets = restrictions.statusPage
+    ? () => {}
+    : acceptWebSockets(server, context, restrictions.readOnly);
   server.listen({ host, port });
   await once(server, 'listening');
   return {

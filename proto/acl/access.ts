@@ -29,11 +29,15 @@ export class Access {
     return this.#authorizer === null || this.#authorizer.allows(permission, name);
   }
 
+  /** Whether no name is excepted. */
+  allowsAll(permission: Permission): boolean {
+    return this.#authorizer === null || this.#authorizer.allowsAll(permission);
+  }
+
   /** Nothing in the catalog or the event log is hidden from it. */
   get readsAll(): boolean {
-    const authorizer = this.#authorizer;
     const needed = ['node:read', 'service:read', 'operator:read'] as const;
-    return authorizer === null || needed.every((permission) => authorizer.allowsAll(permission));
+    return needed.every((permission) => this.allowsAll(permission));
   }
 
   /** Throws PERMISSION_DENIED with Consul's message. */

@@ -2,7 +2,7 @@
  * `/metrics`: text for Prometheus. `/v1/agent/metrics`: the same metrics in Consul's form, or with `format=prometheus` as text.
  */
 import { lazyImport } from '../../../proto/lazy-import.ts';
-import type { Metric } from '../metrics/metric.ts';
+import type { Metric, MetricValue } from '../metrics/metric.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import type { RouteContext, Routes } from '../route.ts';
@@ -10,7 +10,7 @@ import type { RouteContext, Routes } from '../route.ts';
 export const metricRoutes = {
   'GET /metrics': {
     access: 'agent:read',
-    handler: async (_request, context) => prometheusText(await allMetrics(context)),
+    handler: async (request, context) => prometheusText(await readableMetrics(request, context)),
   },
   'GET /v1/agent/metrics': { access: 'agent:read', handler: metrics },
 } satisfies Routes;
@@ -20,13 +20,18 @@ const agentPart = lazyImport(() => import('../metrics/agent-metrics.ts'));
 const clusterPart = lazyImport(() => import('../metrics/cluster-metrics.ts'));
 const promClient = lazyImport(() => import('prom-client'));
 
-async function allMetrics(context: RouteContext): Promise<Metric[]> {
+async function readableMetrics({ access }: ApiRequest, context: RouteContext): Promise<Metric[]> {
   const [{ agentMetrics }, { clusterMetrics }] = await Promise.all([agentPart(), clusterPart()]);
-  return [...(await agentMetrics(context)), ...(await clusterMetrics(context))];
+  const all = [...(await agentMetrics(context)), ...(await clusterMetrics(context))];
+  // `agent:read` covers this node. The leader also has values of all other nodes.
+  const isReadable = ({ labels: { node, service } }: MetricValue) =>
+    (!node || node === context.facts.node || access.allows('node:read', node)) &&
+    (!service || access.allows('service:read', service));
+  return all.map((metric) => ({ ...metric, values: metric.values.filter(isReadable) }));
 }
 
 async function metrics(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
-  const found = await allMetrics(context);
+  const found = await readableMetrics(request, context);
   const isPrometheus =
     request.get('format') === 'prometheus' ||
     /openmetrics|text\/plain; ?version=/.test(request.header('accept'));

@@ -69,6 +69,8 @@ export async function pollEvents(request: ApiRequest, context: RouteContext): Pr
       matches: await compileWithCatalog(filter, request.access, context),
       withGaps: isLines,
     });
+    // Rejects if the token was deleted during the wait.
+    if (waitMs > 0) await request.renewAccess();
     const headers = positionHeaders(logId, position);
     if (!isLines) return json(records, headers);
     const lines = [...records, { Position: position }].map((record) => textOf(record, 'lines'));

@@ -160,7 +160,9 @@ export class EventSubscriber implements FanOutTarget {
     const { rpc, clock, fanOut } = this.#context;
     const { request, logId } = this.#start;
     const ports = { clock, signal: this.#signal, retryFromStart: true };
-    for await (const record of followEvents(rpc, { ...request, after: this.#after, logId }, ports)) {
+    // A token that may read everything now can be deleted later.
+    const own = { ...request, after: this.#after, logId, checksToken: this.#start.recheck !== null };
+    for await (const record of followEvents(rpc, own, ports)) {
       const hasRoom = isTrimmedStart(request.after, record) ? this.#skip(record) : this.#send(record);
       if ('Error' in record) return true;
       if (!hasRoom) await this.#sink.drained();

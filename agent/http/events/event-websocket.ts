@@ -6,6 +6,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { deniedReason } from '../access.ts';
 import { accessOf, forClient, secretOf } from '../authorize.ts';
+import { readOnlyReason } from '../read-only.ts';
 import { ApiRequest, decodePath, parseTarget } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 import { MessageSink } from './event-sinks.ts';
@@ -23,7 +24,7 @@ const webSocketServer = lazyImport(async () => {
 });
 
 /** Handles the upgrade requests of `server`. Returns the function that ends all WebSockets. */
-export function acceptWebSockets(server: Server, context: RouteContext): () => void {
+export function acceptWebSockets(server: Server, context: RouteContext, readOnly = false): () => void {
   const open = new Set<AbortController>();
   server.on('upgrade', (request, socket: Duplex, head: Buffer) => {
     const abort = new AbortController();
@@ -33,7 +34,7 @@ export function acceptWebSockets(server: Server, context: RouteContext): () => v
       abort.abort();
     });
     socket.on('error', () => {});
-    serve(request, socket, head, context, abort.signal).catch((error: unknown) => {
+    serve(request, socket, head, context, readOnly, abort.signal).catch((error: unknown) => {
       if (isExpected(error)) return reject(socket, error);
       socket.destroy();
       context.onBug(error, path);
@@ -49,13 +50,17 @@ async function serve(
   socket: Duplex,
   head: Buffer,
   context: RouteContext,
+  readOnly: boolean,
   signal: AbortSignal,
 ): Promise<void> {
   const { rawPath, query } = parseTarget(request.url ?? '');
   if (decodePath(rawPath) !== path) {
     throw new ExpectedError('NOT_FOUND', `no WebSocket at ${rawPath.slice(0, 100)}`);
   }
-  const denied = deniedReason(request, path, context.config()) ?? crossOriginReason(request);
+  const denied =
+    deniedReason(request, path, context.config()) ??
+    crossOriginReason(request) ??
+    (readOnly ? readOnlyReason('GET', path, query) : null);
   if (denied !== null) throw new ExpectedError('BAD_REQUEST', denied, { status: 403 });
   const { headers } = request;
   const secret = secretOf({ query, headers });

@@ -3,6 +3,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import type { Availability } from '../../../proto/schema/status-page.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
+import { requireCheckRead } from '../../acl/require-check-read.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import type { RouteContext, Routes } from '../route.ts';
@@ -29,25 +30,10 @@ async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promi
   const node = request.get('node');
   if (node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node name');
   const check = request.get('check');
-  request.access.require('node:read', node);
-  if (check !== '') await requireCheckRead(request, rpc, node, check);
+  await requireCheckRead(request.access, rpc, node, check);
   const sinceMs = parseSince(request.get('since'), clock.wallMs());
   const found = await rpc.call('events.history', { node, check, sinceMs }, { timeoutMs });
   return json(historyJson(node, check, sinceMs, found), positionHeaders(found.logId, found.offset));
-}
-
-/** A check of a service belongs to the service. One that no longer exists counts as a check of the node. */
-async function requireCheckRead(
-  { access }: ApiRequest,
-  rpc: Rpc,
-  node: string,
-  check: string,
-): Promise<void> {
-  if (access.readsAll) return;
-  const query = { of: 'nodeChecks', node } as const;
-  const { rows } = await rpc.call('catalog.query', { query, mode: 'default', maxStaleMs: null });
-  const service = rows.checks.find(({ id }) => id === check)?.serviceName ?? '';
-  if (service !== '') access.require('service:read', service);
 }
 
 /** `[?since=24h|RFC3339]`. The response names no nodes, so the right to the service is enough. */

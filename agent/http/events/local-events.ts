@@ -4,7 +4,7 @@
  * need the catalog.
  */
 import { canReadEvent } from '../../../proto/acl/event-access.ts';
-import { ExpectedError } from '../../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
 import { localEventsKept } from '../../gossip-events/local-events.ts';
@@ -48,12 +48,24 @@ function streamLocalEvents(request: ApiRequest, { clock, localEvents }: RouteCon
       return sink.write(record);
     };
     for await (const event of events) {
+      if (!(await isTokenValid(request))) break;
       if ('missed' in event) send(gap(event.missed));
       else if (matches(event) && !send(event)) await sink.drained();
     }
     keepalive.cancel();
     sink.end();
   });
+}
+
+/** Reads the rights again: a stream lasts longer than many tokens. */
+async function isTokenValid(request: ApiRequest): Promise<boolean> {
+  try {
+    await request.renewAccess();
+    return true;
+  } catch (error) {
+    if (isExpected(error)) return false;
+    throw error;
+  }
 }
 
 function gap(missed: number): LocalRecord {
@@ -72,7 +84,6 @@ function compileFilter(request: ApiRequest): (event: LocalEvent) => boolean {
     throw new ExpectedError('BAD_REQUEST', 'Invalid label: local events cannot be filtered by labels');
   }
   const matches = compileEventFilter(filter, () => undefined);
-  const { access } = request;
   // Without the servers only the ids of services are known, so a token needs the right to those.
-  return (event) => matches({ ...event, Offset: 0 }) && canReadEvent(access, event, () => undefined);
+  return (event) => matches({ ...event, Offset: 0 }) && canReadEvent(request.access, event, () => undefined);
 }

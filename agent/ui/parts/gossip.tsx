@@ -32,18 +32,17 @@ export const memberColumns: Columns<Readonly<Record<'Name' | 'State' | 'Since', 
 export function Gossip() {
   const [found] = usePolled<GossipStatus>('/v1/status/gossip', everyMs);
   const gossip = typeof found === 'object' ? found : undefined;
-  if (gossip === undefined) return null;
+  if (gossip === undefined || gossip.Members.length === 0) return null;
   const counts = Object.entries(gossip.Counts).map(([state, count]) => `${count} ${state}`);
   const slowest = Math.max(1, ...gossip.Members.map(({ RttMs }) => RttMs ?? 0));
   return (
     <section>
-      <h2>Members, as {gossip.Agent} sees them</h2>
+      <h2>Members, as {gossip.Agent || 'this agent'} sees them</h2>
       <p>
         {counts.join(', ')}.{' '}
         {gossip.HealthScore > 0 && (
           <strong class="bad">
-            {gossip.Agent} itself has trouble (health score {gossip.HealthScore}): it may suspect others
-            wrongly.
+            This agent has trouble (health score {gossip.HealthScore}): it may suspect others wrongly.
           </strong>
         )}
       </p>
