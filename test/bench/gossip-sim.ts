@@ -5,10 +5,12 @@
  *     npm run build
  *     node dist/test/bench/gossip-sim.js spread     [--seed S] [--members 5000] [--rounds 1] [--after-ms 0]
  *     node dist/test/bench/gossip-sim.js load       [--seed S]
+ *     node dist/test/bench/gossip-sim.js sizing     [--seed S] [--members 1000]
  *     node dist/test/bench/gossip-sim.js speed      [--seed S] [--members 1000]
  *     node dist/test/bench/gossip-sim.js lifeguard  [--seed S] [--block messages] [--open-ms 250] [--all]
  *
  * `spread`: a user event is sent while 25 % of all datagrams are lost and 10 % of the members are disconnected for `--after-ms`.
+ * `sizing`: a row of the table in docs/production.md.
  * `load`: traffic of an idle cluster of 100, 1,000 and 5,000 members. `speed`: one virtual minute. `lifeguard`: see
  * `test/sim/gossip/lifeguard.ts`; `--all` measures all configurations in smaller steps and takes an hour. 5,000 members need 2
  * GiB of memory, and in `load` 8 GiB while they behave like stock agents, which takes 15 minutes.
@@ -22,6 +24,7 @@ import { GossipCluster } from '../sim/gossip/cluster.ts';
 import { measureDissemination } from '../sim/gossip/dissemination.ts';
 import { quietLoad } from '../sim/gossip/idle-traffic.ts';
 import { type Detector, detectors, type FalsePositives, runLifeguard } from '../sim/gossip/lifeguard.ts';
+import { sizingRow } from '../sim/gossip/sizing.ts';
 import { machineLine } from './figures.ts';
 
 const { positionals, values } = parseArgs({
@@ -78,6 +81,10 @@ function load(): void {
   console.log(`5,000 members compared to 100: ${percent(grown, 1)} (at most 15 % either way)`);
   const total = ({ datagrams, streams }: typeof large & {}) => datagrams + streams;
   console.log(`with push/pull between rollcall members: ${percent(total(large!) / total(small!) - 1, 1)}`);
+}
+
+function sizing(): void {
+  console.log(sizingRow(seed, Number(values.members ?? 1_000)));
 }
 
 function speed(): void {
@@ -144,7 +151,7 @@ function percent(share: number, digits: number): string {
   return `${(share * 100).toFixed(digits)} %`;
 }
 
-const figures: Readonly<Record<string, () => void>> = { spread, load, speed, lifeguard };
+const figures: Readonly<Record<string, () => void>> = { spread, load, sizing, speed, lifeguard };
 const figure = figures[positionals[0] ?? ''];
 if (figure === undefined) {
   console.error(`gossip-sim: one of ${Object.keys(figures).join(', ')}`);
