@@ -20,11 +20,34 @@ export const consulRevision = `rollcall-${programVersion}`;
  */
 export const commandLevels: {
   readonly supported: number;
-  /** Levels of command kinds that were added after level 1. */
-  readonly needed: { readonly [K in CommandKind]?: number };
+  /** The level that added each command kind. A kind without a line is a compile error. */
+  readonly needed: Readonly<Record<CommandKind, number>>;
 } = {
   supported: 2,
   needed: {
+    'node.alive': 1,
+    'node.failed': 1,
+    'node.left': 1,
+    'node.reap': 1,
+    'node.evidence': 1,
+    'node.outage': 1,
+    journal: 1,
+    sync: 1,
+    'catalog.register': 1,
+    'catalog.deregister': 1,
+    'leader.elected': 1,
+    'events.trim': 1,
+    'events.skip': 1,
+    'server.ban': 1,
+    'autopilot.configure': 1,
+    'level.raise': 1,
+    'cursor.put': 1,
+    'cursor.remove': 1,
+    'restore.begin': 1,
+    'restore.piece': 1,
+    'restore.finish': 1,
+    'outage.begin': 2,
+    'outage.end': 2,
     'silence.put': 2,
     'silence.remove': 2,
     'notify.acknowledge': 2,

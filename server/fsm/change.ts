@@ -77,6 +77,6 @@ function isFailure({ Kind, To }: HealthEvent): boolean {
 }
 
 /** That of the first silences. */
-const marksLevel = commandLevels.needed['silence.put'] ?? 1;
+const marksLevel = commandLevels.needed['silence.put'];
 
 const failing: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);

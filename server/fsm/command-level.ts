@@ -6,7 +6,7 @@ import type { Body, Change } from './change.ts';
 import type { ApplyResult } from './outcome.ts';
 
 export function levelOf(kind: CommandKind): number {
-  return commandLevels.needed[kind] ?? 1;
+  return commandLevels.needed[kind];
 }
 
 /** Throws PROTOCOL when the cluster uses a higher level than this server supports. `where` names the source in the error. */

@@ -7,7 +7,7 @@ import { commandLevels } from '../../proto/version.ts';
 export function useHigherCommandLevel(): void {
   const original = { ...commandLevels };
   beforeAll(() => {
-    Object.assign(commandLevels, { supported: 2, needed: { 'restore.begin': 2 } });
+    Object.assign(commandLevels, { supported: 2, needed: { ...original.needed, 'restore.begin': 2 } });
   });
   afterAll(() => {
     Object.assign(commandLevels, original);
