@@ -161,6 +161,11 @@ async function readMeta(disk: Disk, folder: string): Promise<Meta | undefined> {
     const text = `${folder} has format ${format} and this program knows ${layoutFormat}: start the newer version again`;
     throw new ExpectedError('DISK_FOREIGN', text);
   }
+  // Only servers of early development versions wrote this key. Their Raft commands and snapshots differ, with the same format number.
+  if ('seed' in raw) {
+    const text = `${folder} was written by an early development version, whose Raft log this version cannot read: start that version again, or start a new cluster with empty data directories. Nothing was changed.`;
+    throw new ExpectedError('DISK_FOREIGN', text);
+  }
   const wrong = wrongKeyOf(raw);
   if (wrong !== undefined) throw unreadableMeta(path, `${wrong} is missing or invalid`);
   return raw as unknown as Meta;

@@ -149,6 +149,12 @@ describe('an unusable directory is reported with advice', () => {
     },
   );
 
+  test('of a server of an early version, which would bootstrap a second cluster', async () => {
+    const disk = newDisk();
+    await (await open(disk)).update({ clusterId, seed: { clusterId } });
+    expect((await failure(disk)).message).toContain('early development version');
+  });
+
   test('with data but no meta.json', async () => {
     const disk = newDisk();
     await put(disk, 'raft/0000000000000001.log');
