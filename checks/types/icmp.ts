@@ -11,6 +11,10 @@ import { compareToThresholds, metric } from './thresholds.ts';
 /** `ping` ends this much before the timeout, so that its output is available. */
 const marginMs = 500;
 
+const notPermitted = /socket: (Operation not permitted|Permission denied)/;
+const permissionAdvice =
+  'ping may not open a socket: give the agent CAP_NET_RAW (docs/install.md, ICMP checks)';
+
 export function icmpCheck(sandbox: Sandbox): CheckType<SpecOf<'icmp'>> {
   return {
     async run({ host, warningMs, criticalMs }, context) {
@@ -21,6 +25,7 @@ export function icmpCheck(sandbox: Sandbox): CheckType<SpecOf<'icmp'>> {
       if (!run.ok) return critical(`icmp checks need the host's ping program: ${run.reason}`);
       const pingOutput = textOf(run.result.output);
       const roundTrip = /time[=<]([\d.]+) ?ms/.exec(pingOutput)?.[1];
+      if (notPermitted.test(pingOutput)) return critical(`ICMP ${host}: ${permissionAdvice}\n${pingOutput}`);
       if (run.result.exitCode !== 0 || roundTrip === undefined) {
         return critical(`ICMP ${host}: no response\n${pingOutput}`);
       }

@@ -35,6 +35,7 @@ program(
   `for host; do :; done
    case "$host" in
      192.0.2.1) echo "64 bytes from 192.0.2.1: icmp_seq=1 ttl=64 time=12.5 ms"; exit 0;;
+     192.0.2.3) echo "/usr/bin/ping: socket: Operation not permitted" >&2; exit 2;;
      *) echo "1 packets transmitted, 0 received, 100% packet loss"; exit 1;;
    esac`,
 );
@@ -60,6 +61,12 @@ test.each([
 ])('icmp: %s with %j is %s', async (icmp, limits, status) => {
   const { spec } = define({ icmp, interval: '10s', ...limits });
   expect(await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context())).toMatchObject({ status });
+});
+
+test('icmp: a missing capability is not reported as a host that does not respond', async () => {
+  const { spec } = define({ icmp: '192.0.2.3', interval: '10s' });
+  const { output } = await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context());
+  expect(output).toMatch(/^ICMP 192.0.2.3: ping may not open a socket: give the agent CAP_NET_RAW/);
 });
 
 test('icmp and os_service checks name the missing program', async () => {
