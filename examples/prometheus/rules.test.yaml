@@ -17,10 +17,12 @@ tests:
               description: "`rollcall why web-1` shows the evidence."
       - { eval_time: 45s, alertname: RollcallNodeFailed, exp_alerts: [] }
       - { eval_time: 45s, alertname: RollcallNoLeader, exp_alerts: [] }
-  - name: a critical check is an alert after a minute, maintenance is none
+  - name: a critical check is an alert after a minute, maintenance and serfHealth are none
     interval: 15s
     input_series:
       - series: 'rollcall_check_failing{node="a", check="http", service="web", status="critical"}'
+        values: "1x10"
+      - series: 'rollcall_check_failing{node="c", check="serfHealth", service="", status="critical"}'
         values: "1x10"
       - series: 'rollcall_check_failing{node="b", check="_node_maintenance", service="", status="maintenance"}'
         values: "1x10"

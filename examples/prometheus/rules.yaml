@@ -1,5 +1,5 @@
 # Alerts for Prometheus. Scraping the servers is enough: the leader has the state of all nodes and checks.
-# Use either these rules or the `notify:` block of the servers for nodes and checks, or people are told twice.
+# Use either these rules or the `notify:` block of the servers for nodes and checks, or each failure is notified twice.
 groups:
   - name: rollcall-failures
     rules:
@@ -10,7 +10,8 @@ groups:
           summary: "Node {{ $labels.node }} has failed"
           description: "`rollcall why {{ $labels.node }}` shows the evidence."
       - alert: RollcallCheckCritical
-        expr: rollcall_check_failing{status=~"critical|stale"} == 1
+        # serfHealth is critical for a failed node, which has the alert above.
+        expr: rollcall_check_failing{status=~"critical|stale", check!="serfHealth"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
