@@ -14,6 +14,7 @@ const longRounds = [
   'chaos/chaos',
   'cluster',
   'demo',
+  'documents',
   'kill-loop',
   'notifications',
   'operator',

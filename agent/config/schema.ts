@@ -375,7 +375,11 @@ export const fileKeys = z.strictObject({
   defaults: z
     .strictObject({
       check: z
-        .strictObject(Object.fromEntries(checkDefaults.map((key) => [key, z.unknown()])))
+        .strictObject(
+          Object.fromEntries(
+            checkDefaults.map((key) => [key, z.unknown().describe(`Default of \`${key}\`.`)]),
+          ),
+        )
         .partial()
         .describe('Defaults for all checks.'),
     })

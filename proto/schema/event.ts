@@ -49,8 +49,8 @@ export const healthEvent = z.strictObject({
   ObservedAt: timestamp.describe(
     "When the change was observed, if that was not when it was written; '' otherwise.",
   ),
-  Kind: eventKind,
-  Node: z.string(),
+  Kind: eventKind.describe('What happened.'),
+  Node: z.string().describe("Name of the node, or ''."),
   Service: z.string().describe("Service id, or ''."),
   Check: z.string().describe("Check id, or ''."),
   From: z.string().describe("What the catalog held when the event was applied; '' when it held nothing."),
@@ -62,7 +62,7 @@ export const healthEvent = z.strictObject({
   Output: z
     .string()
     .describe('Output of the run that changed the status, bounded; a cut is marked in the text.'),
-  Cause: eventCause,
+  Cause: eventCause.describe('Why it happened.'),
   Evidence: z.json().describe('Why the node was declared failed (probes and reports), or null.'),
   Ref: count.describe('Offset of the event that this one refers to, or 0.'),
   Life: count.describe(
@@ -82,11 +82,13 @@ export type HealthEvent = z.infer<typeof healthEvent>;
 export type EventDraft = Omit<HealthEvent, 'Schema' | 'Offset' | 'Time'>;
 
 const gapNotice = z.strictObject({
-  Gap: z.strictObject({
-    From: count.describe('First offset that is missing.'),
-    To: count.describe('Last missing offset: continue after it.'),
-    Reason: z.string(),
-  }),
+  Gap: z
+    .strictObject({
+      From: count.describe('First offset that is missing.'),
+      To: count.describe('Last missing offset: continue after it.'),
+      Reason: z.string().describe('Why these events are missing.'),
+    })
+    .describe('Events that are no longer stored.'),
 });
 const positionNotice = z.strictObject({
   Position: count.describe(
@@ -94,7 +96,12 @@ const positionNotice = z.strictObject({
   ),
 });
 const errorNotice = z.strictObject({
-  Error: z.strictObject({ Code: z.string(), Message: z.string() }).describe('The last record of a stream.'),
+  Error: z
+    .strictObject({
+      Code: z.string().describe('Error code, such as NO_LEADER.'),
+      Message: z.string().describe('Text of the error.'),
+    })
+    .describe('The last record of a stream.'),
 });
 
 /** A record in an event stream that is not an event. */

@@ -118,9 +118,12 @@ const email = z
     type: z.literal('email'),
     server: smtpServer.describe('SMTP server, HOST:PORT. Default port: 587.'),
     from: mailAddress.describe('Address of the sender.'),
-    to: z.array(mailAddress, 'must be a list of addresses').min(1, 'must name at least one address'),
-    username: filled.optional(),
-    password: filled.optional(),
+    to: z
+      .array(mailAddress, 'must be a list of addresses')
+      .min(1, 'must name at least one address')
+      .describe('Addresses of the recipients.'),
+    username: filled.optional().describe('User name for the SMTP server.'),
+    password: filled.optional().describe('Password for the SMTP server.'),
     tls: z
       .enum(['starttls', 'implicit', 'optional', 'off'])
       .optional()
@@ -167,7 +170,8 @@ const exec = z.strictObject({
     .describe('Program and arguments. It gets the notification as JSON on standard input.'),
   env: z
     .record(z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'is not a valid name of a variable'), z.string())
-    .optional(),
+    .optional()
+    .describe('Environment variables to set.'),
 });
 
 const types = [webhook, alertmanager, slack, email, pagerduty, ntfy, exec] as const;

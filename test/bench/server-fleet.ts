@@ -12,6 +12,7 @@ const startTimeoutMs = 60_000;
 export class FleetAgent {
   readonly name: string;
   readonly address: string;
+  readonly dataDir: string;
   readonly #args: readonly string[];
   #program: Program;
 
@@ -24,7 +25,8 @@ export class FleetAgent {
   ) {
     this.name = name;
     this.address = address;
-    const where = ['--bind', address, '--client', address, '--data-dir', join(folder, name)];
+    this.dataDir = join(folder, name);
+    const where = ['--bind', address, '--client', address, '--data-dir', this.dataDir];
     this.#args = [
       ...nodeFlags,
       rollcall,

@@ -2,7 +2,6 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { schemaOf } from '../../agent/cli/commands/schema.ts';
 import { loadConfig } from '../../agent/config/load.ts';
 import { formatProblem } from '../../agent/config/problems.ts';
 
@@ -22,12 +21,6 @@ test.each(files.filter((name) => name.endsWith('.yaml')))(
     expect(first).toBe(`# yaml-language-server: $schema=${schemaFile}`);
   },
 );
-
-test('config.schema.json is the output of `rollcall schema`', () => {
-  expect(JSON.parse(readFileSync(join(folder, schemaFile), 'utf8'))).toEqual(
-    JSON.parse(JSON.stringify(schemaOf('config'))),
-  );
-});
 
 test('all examples together are a valid configuration', async () => {
   const { problems } = await loadConfig({ paths: [folder], flags: { dev: true } });

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { schemaOf } from '../../agent/cli/commands/schema.ts';
 import { startApi } from '../agent/http/harness.ts';
 import { describeWithPeers } from '../peers.ts';
 
@@ -105,9 +104,4 @@ describe.each(subscribers)('%s', (_name, needs, command) => {
       await expect.poll(() => restarted.error, polling).toMatch(/events are missing.*log-1/);
     });
   });
-});
-
-test('record.schema.json is the output of `rollcall schema record`', () => {
-  const text = readFileSync(join(root, 'examples/subscribers/record.schema.json'), 'utf8');
-  expect(JSON.parse(text)).toEqual(JSON.parse(JSON.stringify(schemaOf('record'))));
 });

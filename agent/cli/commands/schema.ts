@@ -25,7 +25,11 @@ const inFiles = {
 };
 const checkInFile = checkInput.extend(inFiles).meta({ id: 'check' });
 const serviceInFile = serviceInput
-  .extend({ ...inFiles, check: checkInFile.optional(), checks: z.array(checkInFile).optional() })
+  .extend({
+    ...inFiles,
+    check: checkInFile.optional().describe('A check of this service.'),
+    checks: z.array(checkInFile).optional().describe('Checks of this service.'),
+  })
   .meta({ id: 'service' });
 const oldKeys = Object.fromEntries(
   oldTlsKeys.map((key) => [
@@ -38,9 +42,9 @@ const oldKeys = Object.fromEntries(
 );
 const file = fileKeys.partial().extend({
   ...oldKeys,
-  check: checkInFile.optional(),
+  check: checkInFile.optional().describe('A check of this host.'),
   checks: z.array(checkInFile).optional().describe('Checks of this host.'),
-  service: serviceInFile.optional(),
+  service: serviceInFile.optional().describe('A service of this host.'),
   services: z.array(serviceInFile).optional().describe('Services of this host.'),
 });
 

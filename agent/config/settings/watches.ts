@@ -11,20 +11,27 @@ import { type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
 const unsupported = ['key', 'keyprefix', 'connect_roots', 'connect_leaf', 'agent_service'] as const;
 
 const httpHandler = z.strictObject({
-  path: z.url({ protocol: /^https?$/, error: 'must be a URL such as http://127.0.0.1:8000/hook' }),
+  path: z
+    .url({ protocol: /^https?$/, error: 'must be a URL such as http://127.0.0.1:8000/hook' })
+    .describe('URL that receives the response.'),
   method: z.string().optional().describe('Default: POST.'),
   timeout: z
     .string()
     .refine((text) => parseDuration(text).ok, 'must be a duration such as "10s"')
     .optional()
     .describe('Default: 10s.'),
-  header: z.record(z.string(), z.array(z.string())).optional(),
-  tls_skip_verify: z.boolean().optional(),
+  header: z
+    .record(z.string(), z.array(z.string()))
+    .optional()
+    .describe('Headers to send; each has a list of values.'),
+  tls_skip_verify: z.boolean().optional().describe('Accept any certificate.'),
 });
 
 export const watchSchema = z
   .strictObject({
-    type: z.enum(['services', 'service', 'nodes', 'checks', 'event', ...unsupported]),
+    type: z
+      .enum(['services', 'service', 'nodes', 'checks', 'event', ...unsupported])
+      .describe('What to watch. Only services, service, nodes, checks and event have an effect.'),
     service: z.string().optional().describe('For the types service and checks.'),
     tag: z
       .union([z.string(), z.array(z.string())])
@@ -33,16 +40,16 @@ export const watchSchema = z
     passingonly: z.boolean().optional().describe('For the type service: only passing instances.'),
     state: z.string().optional().describe('For the type checks: any, passing, warning or critical.'),
     name: z.string().optional().describe('For the type event; default: all events.'),
-    filter: z.string().optional(),
-    stale: z.boolean().optional(),
-    datacenter: z.string().optional(),
-    token: z.string().optional(),
+    filter: z.string().optional().describe("Expression in Consul's filter language."),
+    stale: z.boolean().optional().describe('Any server may answer.'),
+    datacenter: z.string().optional().describe('Only the datacenter of the agent exists.'),
+    token: z.string().optional().describe('Token for access control.'),
     args: z.array(z.string()).min(1).optional().describe('Program and arguments.'),
     handler: z.string().optional().meta({ deprecated: true, description: 'Shell command; use args.' }),
-    handler_type: z.enum(['script', 'http']).optional(),
-    http_handler_config: httpHandler.optional(),
-    key: z.string().optional(),
-    prefix: z.string().optional(),
+    handler_type: z.enum(['script', 'http']).optional().describe('Default: script.'),
+    http_handler_config: httpHandler.optional().describe('Request of the handler type http.'),
+    key: z.string().optional().describe("Accepted for Consul's files; no effect."),
+    prefix: z.string().optional().describe("Accepted for Consul's files; no effect."),
   })
   .superRefine((watch, context) => {
     const refuse = (message: string, key: string) =>

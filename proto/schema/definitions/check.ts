@@ -5,7 +5,7 @@ import type { Dependency } from '../check-labels.ts';
 import { type CheckSpec, checkTypeSchemas } from './check-types.ts';
 import { type Decoded, type DecodeOptions, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
-import { duration, type Refuse } from './fields.ts';
+import { duration, ignored, type Refuse } from './fields.ts';
 import { type DefinitionProblem, type ParsedDefinition, type Path, problem } from './problem.ts';
 
 /** Consul raises a shorter interval silently; rollcall adds a warning. */
@@ -17,13 +17,16 @@ const staleAfterDefault = 3;
 
 const commonKeys = {
   id: z.string().optional().describe('Unique on this agent; default: the name.'),
-  name: z.string().optional(),
-  notes: z.string().optional().describe('For people.'),
+  name: z.string().optional().describe('Name in lists and notifications.'),
+  notes: z.string().optional().describe('Free text, shown with the check.'),
   service_id: z
     .string()
     .optional()
     .describe('The service that it belongs to; without one it belongs to the node.'),
-  token: z.string().optional(),
+  token: z
+    .string()
+    .optional()
+    .describe("Accepted for Consul's files; the agent writes with `acl.tokens.agent`."),
   status: z
     .enum(['passing', 'warning', 'critical'])
     .optional()
@@ -65,11 +68,11 @@ const commonKeys = {
 
 /** Consul's keys that have no effect. They are accepted, so that Consul's definitions load unchanged. */
 const ignoredKeys = {
-  proxy_http: z.unknown().optional(),
-  proxy_grpc: z.unknown().optional(),
-  namespace: z.unknown().optional(),
-  partition: z.unknown().optional(),
-  enterprise_meta: z.unknown().optional(),
+  proxy_http: ignored,
+  proxy_grpc: ignored,
+  namespace: ignored,
+  partition: ignored,
+  enterprise_meta: ignored,
 };
 
 type UnionToIntersection<Union> = (Union extends unknown ? (part: Union) => void : never) extends (

@@ -213,3 +213,6 @@ export function durationLimits<Fallback extends number | null>(
   const critical = durationLimit('critical', given.critical, fallback.critical, refuse);
   return orderedLimits('higher', given, { warning, critical }, refuse);
 }
+
+/** A key of a feature that only Consul has. */
+export const ignored = z.unknown().optional().describe("Accepted for Consul's files; no effect.");

@@ -11,7 +11,10 @@ export const disk = checkTypeSchema({
   chosenBy: ['disk'],
   ...looked,
   keys: {
-    disk: z.string().optional().describe('Path whose file system must have room; limits in percent used.'),
+    disk: z
+      .string()
+      .optional()
+      .describe('Path whose file system must have room. Thresholds in percent used; default: 80 and 90.'),
     ...limits,
   },
   spec(raw, refuse) {
@@ -26,7 +29,10 @@ export const memory = checkTypeSchema({
   chosenBy: ['memory'],
   ...looked,
   keys: {
-    memory: z.boolean().optional().describe('Check the memory of the host; limits in percent used.'),
+    memory: z
+      .boolean()
+      .optional()
+      .describe('Check the memory of the host. Thresholds in percent used; default: 85 and 95.'),
     ...limits,
   },
   spec(raw, refuse) {
@@ -43,7 +49,9 @@ export const load = checkTypeSchema({
     load: z
       .union([z.literal([1, 5, 15]), z.boolean()], { error: 'must be true, 1, 5 or 15 (minutes)' })
       .optional()
-      .describe('Check the load average over 1, 5 (the same as true) or 15 minutes; limits per processor.'),
+      .describe(
+        'Check the load average over 1, 5 (the same as true) or 15 minutes. Thresholds per processor; default: 2 and 4.',
+      ),
     ...limits,
   },
   spec(raw, refuse) {
@@ -86,7 +94,7 @@ export const fileAge = checkTypeSchema({
     file_age: z
       .string()
       .optional()
-      .describe('File that must have been written lately; limits are durations.'),
+      .describe('File that must have been written recently. Thresholds are durations; one is required.'),
     ...limits,
   },
   spec(raw, refuse) {
@@ -105,7 +113,9 @@ export const clock = checkTypeSchema({
     clock: z
       .boolean()
       .optional()
-      .describe("Compare this host's clock with the leader's; limits are durations."),
+      .describe(
+        "Compare this host's clock with the leader's. Thresholds are durations; default: 500ms and 5s.",
+      ),
     ...limits,
   },
   spec(raw, refuse) {

@@ -10,10 +10,10 @@ const expectation = z.union(
   [
     scalar,
     z.strictObject({
-      equals: scalar.optional(),
-      not: scalar.optional(),
-      min: z.number().optional(),
-      max: z.number().optional(),
+      equals: scalar.optional().describe('Required value.'),
+      not: scalar.optional().describe('Forbidden value.'),
+      min: z.number().optional().describe('Lowest allowed number.'),
+      max: z.number().optional().describe('Highest allowed number.'),
     }),
   ],
   { error: 'must be a value, or a map with equals, not, min or max' },
@@ -36,15 +36,21 @@ export const assertion = z
       .optional()
       .describe('What the body holds as JSON: "$.status": green, "$.queue[0].depth": { max: 100 }.'),
     latency: z
-      .strictObject({ warning: duration.optional(), critical: duration.optional() })
+      .strictObject({
+        warning: duration.optional().describe('Threshold for warning, such as 500ms.'),
+        critical: duration.optional().describe('Threshold for critical, such as 2s.'),
+      })
       .optional()
-      .describe('From this time on the answer was slow.'),
+      .describe('Thresholds of the response time.'),
     certificate_days: z
-      .strictObject({ warning: z.number().optional(), critical: z.number().optional() })
+      .strictObject({
+        warning: z.number().optional().describe('Threshold for warning, in days.'),
+        critical: z.number().optional().describe('Threshold for critical, in days.'),
+      })
       .optional()
       .describe('The certificate has to be good for more days than this.'),
   })
-  .describe('What the answer has to be like.');
+  .describe('Requirements for the response.');
 
 /** Inclusive range of status codes. */
 export interface StatusRange {

@@ -22,14 +22,17 @@ export const http = checkTypeSchema({
   chosenBy: ['http'],
   ...asked,
   keys: {
-    http: z.string().optional().describe('URL to ask. 2xx is passing, 429 warning, anything else critical.'),
-    method: z.string().optional().describe('Default: GET.'),
+    http: z
+      .string()
+      .optional()
+      .describe('URL to request. 2xx is passing, 429 warning, anything else critical.'),
+    method: z.string().optional().describe('Method of the request; default: GET.'),
     header: z
       .record(z.string(), z.union([z.string(), z.array(z.string())], { error: 'must be a list of strings' }))
       .optional()
       .describe('Headers to send; each has a list of values.'),
-    body: z.string().optional(),
-    disable_redirects: z.boolean().optional().describe('Take a redirect as the answer.'),
+    body: z.string().optional().describe('Body of the request.'),
+    disable_redirects: z.boolean().optional().describe('Do not follow redirects.'),
     ...tlsKeys,
     assert: assertion.optional(),
   },
@@ -68,8 +71,8 @@ export const tcp = checkTypeSchema({
   chosenBy: ['tcp'],
   ...asked,
   keys: {
-    tcp: z.string().optional().describe('HOST:PORT that has to take a connection.'),
-    tcp_use_tls: z.boolean().optional().describe('Shake hands with TLS, too.'),
+    tcp: z.string().optional().describe('HOST:PORT that has to accept a connection.'),
+    tcp_use_tls: z.boolean().optional().describe('Also complete a TLS handshake.'),
     ...tlsKeys,
   },
   spec(raw, refuse) {
@@ -98,7 +101,7 @@ export const grpc = checkTypeSchema({
   ...asked,
   keys: {
     grpc: z.string().optional().describe('HOST:PORT[/SERVICE] that answers the gRPC health protocol.'),
-    grpc_use_tls: z.boolean().optional(),
+    grpc_use_tls: z.boolean().optional().describe('Connect with TLS.'),
     ...tlsKeys,
   },
   spec(raw, refuse) {
@@ -117,7 +120,7 @@ export const h2ping = checkTypeSchema({
   ...asked,
   keys: {
     h2ping: z.string().optional().describe('HOST:PORT that answers a PING of HTTP/2.'),
-    h2ping_use_tls: z.boolean().optional().describe('Default: true.'),
+    h2ping_use_tls: z.boolean().optional().describe('Connect with TLS; default: true.'),
     ...tlsKeys,
   },
   spec(raw, refuse) {
@@ -137,7 +140,7 @@ export const dns = checkTypeSchema({
     dns_type: z
       .enum(['A', 'AAAA', 'CNAME', 'MX', 'NS', 'PTR', 'SRV', 'TXT'])
       .optional()
-      .describe('Default: A.'),
+      .describe('Record type; default: A.'),
     dns_server: z.string().optional().describe("Server to ask, IP[:PORT]; default: the host's."),
     dns_expect: z.array(z.string()).optional().describe('Answers that must all be there.'),
   },

@@ -7,9 +7,9 @@ import { duration, size } from './fields.ts';
 const limits = z
   .strictObject({
     memory: size.optional().describe('Address space of each process.'),
-    open_files: z.int().min(3).optional(),
+    open_files: z.int().min(3).optional().describe('Open files of each process.'),
     file_size: size.optional().describe('Largest file that it may write.'),
-    cpu_seconds: z.int().min(1).optional(),
+    cpu_seconds: z.int().min(1).optional().describe('CPU time of each process.'),
   })
   .describe('What the program and each of its children may use.');
 
@@ -31,7 +31,7 @@ export const script = checkTypeSchema({
       .optional()
       .describe('User to run as, by name or number; needs an agent that runs as root.'),
     group: z.string().optional().describe("Group to run as; default: the user's."),
-    nice: z.int().min(-20).max(19).optional(),
+    nice: z.int().min(-20).max(19).optional().describe('Scheduling priority, from -20 (highest) to 19.'),
     env: z.record(z.string(), z.string()).optional().describe('Variables to set.'),
     env_allow: z
       .array(z.string())
@@ -75,7 +75,7 @@ export const docker = checkTypeSchema({
   keys: {
     docker_container_id: z.string().optional().describe('Container in which the args are run.'),
     args,
-    shell: z.string().optional().describe("Taken for Consul's sake; the args are run as they are."),
+    shell: z.string().optional().describe("Accepted for Consul's files; no effect."),
   },
   spec(raw, refuse) {
     if ((raw.args ?? []).length === 0)

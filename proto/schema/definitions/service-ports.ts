@@ -5,7 +5,13 @@ import type { Refuse } from './fields.ts';
 export const port = z.int().min(0).max(65_535);
 
 export const servicePorts = z
-  .array(z.strictObject({ name: z.string(), port, default: z.boolean().optional() }))
+  .array(
+    z.strictObject({
+      name: z.string().describe('Name of the port.'),
+      port: port.describe('Number of the port.'),
+      default: z.boolean().optional().describe('Use this port in the catalog.'),
+    }),
+  )
   .optional()
   .describe(
     'Named ports instead of `port`. One of them has `default: true`; only that one is in the catalog.',

@@ -12,7 +12,7 @@ import {
 } from './check.ts';
 import { type Decoded, type DecodeOptions, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey } from './dependencies.ts';
-import type { Refuse } from './fields.ts';
+import { ignored, type Refuse } from './fields.ts';
 import { type ParsedDefinition, type Path, problem } from './problem.ts';
 import { mainPort, port, servicePorts } from './service-ports.ts';
 
@@ -20,31 +20,49 @@ const metaPairsMax = 64;
 const metaKeyLengthMax = 128;
 const metaValueLengthMax = 512;
 
-const ignored = z.unknown().optional();
-
 /** A definition with snake_case keys, for the JSON Schema. */
 export const serviceInput = z
   .strictObject({
     id: z.string().optional().describe('Unique on this agent; default: the name.'),
-    name: z.string().optional(),
-    tags: z.array(z.string()).optional(),
+    name: z
+      .string()
+      .optional()
+      .describe('Name in the catalog and in DNS, the same for all instances. Required.'),
+    tags: z.array(z.string()).optional().describe('Tags for filters, DNS and routes of notifications.'),
     address: z.string().optional().describe("IP address or host name; default: the node's."),
-    port: port.optional(),
+    port: port.optional().describe('Port of the service.'),
     ports: servicePorts,
-    meta: z.record(z.string(), z.string()).optional(),
+    meta: z.record(z.string(), z.string()).optional().describe('Metadata, shown in the catalog.'),
     tagged_addresses: z
-      .record(z.string(), z.strictObject({ address: z.string().optional(), port: port.optional() }))
-      .optional(),
+      .record(
+        z.string(),
+        z.strictObject({
+          address: z.string().optional().describe('IP address or host name.'),
+          port: port.optional().describe('Port at this address.'),
+        }),
+      )
+      .optional()
+      .describe('More addresses by name, such as lan and wan.'),
     weights: z
-      .strictObject({ passing: z.int().optional(), warning: z.int().optional(), critical: ignored })
+      .strictObject({
+        passing: z.int().optional().describe('Weight while all checks are passing.'),
+        warning: z.int().optional().describe('Weight while a check has a warning.'),
+        critical: ignored,
+      })
       .optional()
       .describe('Weights of DNS answers while the service is passing or warning; default: 1 and 1.'),
-    enable_tag_override: z.boolean().optional().describe("Leave the catalog's tags alone."),
+    enable_tag_override: z
+      .boolean()
+      .optional()
+      .describe('Keep tags that were changed through the catalog API.'),
     check: checkInput.optional(),
     checks: z.array(checkInput).optional(),
     depends_on: dependsOnKey,
-    kind: z.string().optional(),
-    token: z.string().optional(),
+    kind: z.string().optional().describe("Consul's kind of service; it is only stored."),
+    token: z
+      .string()
+      .optional()
+      .describe("Accepted for Consul's files; the agent writes with `acl.tokens.agent`."),
     connect: ignored,
     proxy: ignored,
     proxy_destination: ignored,

@@ -1,0 +1,172 @@
+/** Compares the names in all documents with the code. test/e2e/documents.test.ts runs their commands. */
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { run } from '../../agent/cli/program.ts';
+import { plainDisplay } from '../../agent/cli/terminal.ts';
+import { loadConfig } from '../../agent/config/load.ts';
+import { formatProblem } from '../../agent/config/problems.ts';
+import { fileSchema } from '../../agent/config/schema.ts';
+import { allRoutes } from '../../agent/http/routes.ts';
+import { checkInput } from '../../proto/schema/definitions.ts';
+import { notifySchema } from '../../proto/schema/notify.ts';
+import { blocksOf, codeSpansOf, documents, proseOf, read, root } from './documents.ts';
+import { sampleMetrics } from './reference/metrics.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'rollcall-documents-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** Checks all items that `find` returns for any document. `atLeast` notices a pattern that no longer finds them. */
+async function expectAll(
+  atLeast: number,
+  find: (markdown: string, document: string) => readonly string[],
+  isRight: (item: string, document: string) => boolean | Promise<boolean>,
+): Promise<void> {
+  const found = documents.flatMap((document) =>
+    find(read(document), document).map((item) => ({ document, item })),
+  );
+  for (const { document, item } of found)
+    expect.soft(await isRight(item, document), `${document}: ${item}`).toBe(true);
+  expect(found.length).toBeGreaterThanOrEqual(atLeast);
+}
+
+test('the README has fewer than 150 lines', () => {
+  expect(read('README.md').split('\n').length).toBeLessThan(150);
+});
+
+test('the index links to every document', () => {
+  const linked = ['README.md', ...linksOf(read('docs/README.md'))].map((link) => `docs/${link}`);
+  expect(documents.filter((path) => path.startsWith('docs/') && !linked.includes(path))).toEqual([]);
+});
+
+test('links lead to files and headings that exist', () =>
+  expectAll(100, linksOf, (link, document) => {
+    const [path, anchor] = link.split('#');
+    const target = path ? join(dirname(document), path) : document;
+    return existsSync(root + target) && (anchor === undefined || anchorsOf(read(target)).includes(anchor));
+  }));
+
+test('the files and folders that documents name exist', () =>
+  expectAll(
+    100,
+    (markdown) =>
+      codeSpansOf(markdown).filter((span) =>
+        /^(agent|server|checks|proto|test|examples|docs)\/[\w./-]*$/.test(span),
+      ),
+    (path) => existsSync(root + path),
+  ));
+
+test('YAML blocks are valid configuration', () =>
+  expectAll(
+    20,
+    (markdown) => textsOf(markdown, 'yaml'),
+    async (text) => {
+      const file = join(folder, 'block.yaml');
+      writeFileSync(file, text);
+      const { problems } = await loadConfig({ paths: [file], flags: {}, partial: true });
+      // Warnings name the secrets and programs that this machine does not have.
+      const errors = problems.filter(({ severity }) => severity === 'error');
+      expect.soft(errors.map(formatProblem)).toEqual([]);
+      return errors.length === 0;
+    },
+  ));
+
+test('the right column of translation tables has valid keys and values', () =>
+  expectAll(
+    80,
+    (markdown, document) =>
+      (document.includes('moving-from') ? (markdown.match(/[^|\n]+\|$/gm) ?? []) : [])
+        .flatMap(codeSpansOf)
+        // References and address templates are resolved before the schema applies.
+        .filter((span) => /^\w+: /.test(span) && !/\$\{|\{\{/.test(span)),
+    (span) => {
+      const value = parse(span);
+      const asRoute = notifySchema.safeParse({ routes: [{ receiver: 'ops', ...value }] });
+      return [fileSchema.safeParse(value), checkInput.safeParse(value), asRoute].some(
+        ({ success }) => success,
+      );
+    },
+  ));
+
+test('commands and their options exist', () =>
+  expectAll(100, commandsOf, async (command) => {
+    const words = command.split(/\s+/).slice(1);
+    const path: string[] = [];
+    let help = await helpOf(path);
+    for (const word of words) {
+      const [, subcommands] = help.split(/^Commands:$/m);
+      if (!/^[a-z][a-z-]*$/.test(word) || (path.length > 0 && subcommands === undefined)) break;
+      if (!new RegExp(`^  ${word}[ |]`, 'm').test(help)) return false;
+      path.push(word);
+      help = await helpOf(path);
+    }
+    const optionsIn = (text: string): string[] => text.match(/--[a-z][a-z-]*/g) ?? [];
+    return optionsIn(command).every((option) => optionsIn(help).includes(option));
+  }));
+
+test('paths of the HTTP API exist', () => {
+  const routes = [...Object.keys(allRoutes).map((key) => key.split(' ')[1]!), '/v1/openapi.json'];
+  return expectAll(
+    100,
+    (markdown) => markdown.match(/(?<=[` ]|:8500)\/v1\/[\w/.-]*[\w/]/g) ?? [],
+    (path) =>
+      routes.some((route) => {
+        const [prefix = '', parameter] = route.split('{');
+        return (
+          `${route}/`.startsWith(path.replace(/\/?$/, '/')) ||
+          (parameter !== undefined && prefix !== '/' && path.startsWith(prefix))
+        );
+      }),
+  );
+});
+
+test('metrics exist', async () => {
+  const metrics = Object.values(await sampleMetrics()).flat();
+  await expectAll(
+    30,
+    (markdown) => markdown.match(/\brollcall_[a-z_]*[a-z]\b/g) ?? [],
+    (found) => metrics.some(({ name }) => name === found),
+  );
+});
+
+function linksOf(markdown: string): string[] {
+  return [...proseOf(markdown).matchAll(/\]\((?!\w+:)([^)]+)\)/g)].map(([, link]) => link!);
+}
+
+/** As GitHub derives them from headings. */
+function anchorsOf(markdown: string): string[] {
+  const headings = proseOf(markdown).match(/(?<=^#+ ).*/gm) ?? [];
+  return headings.map((heading) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+function textsOf(markdown: string, wanted: string): string[] {
+  return blocksOf(markdown).flatMap(({ language, text }) => (language === wanted ? [text] : []));
+}
+
+function commandsOf(markdown: string): string[] {
+  const lines = textsOf(markdown, 'sh').flatMap((text) => text.replaceAll('\\\n', '').split('\n'));
+  return [...lines, ...codeSpansOf(markdown)].flatMap(
+    (line) => /^(?:sudo (?:-u \w+ )?)?(rollcall [^|>#&]+)/.exec(line)?.[1] ?? [],
+  );
+}
+
+const helpTexts = new Map<string, string>();
+
+async function helpOf(path: readonly string[]): Promise<string> {
+  let help = helpTexts.get(path.join(' ')) ?? '';
+  if (help !== '') return help;
+  const print = async (text: string) => {
+    help += text;
+  };
+  const stopSignal = () => new AbortController().signal;
+  await run([...path, '--help'], { env: {}, display: plainDisplay, print, printError: print, stopSignal });
+  helpTexts.set(path.join(' '), help);
+  return help;
+}

@@ -1,0 +1,26 @@
+/** The files of docs/reference/ and the JSON Schemas of examples/ are generated from the code. `npm run docs` writes them again. */
+import { expect, test } from 'vitest';
+import { schemaOf } from '../../agent/cli/commands/schema.ts';
+import { checksPage, configurationPage } from './reference/configuration.ts';
+import { errorsPage } from './reference/errors.ts';
+import { eventsPage } from './reference/events.ts';
+import { httpApiPage } from './reference/http-api.ts';
+import { metricsPage } from './reference/metrics.ts';
+
+const json = (value: object) => `${JSON.stringify(value, null, 2)}\n`;
+
+test.each<[string, () => string | Promise<string>]>([
+  ['docs/reference/configuration.md', configurationPage],
+  ['docs/reference/checks.md', checksPage],
+  ['docs/reference/http-api.md', httpApiPage],
+  ['docs/reference/events.md', eventsPage],
+  ['docs/reference/errors.md', errorsPage],
+  ['docs/reference/metrics.md', metricsPage],
+  ['examples/config.schema.json', () => json(schemaOf('config'))],
+  ['examples/subscribers/record.schema.json', () => json(schemaOf('record'))],
+])('%s matches the code (if not: npm run docs)', async (path, generate) => {
+  const text = await generate();
+  const undescribed = text.split('\n').filter((line) => line.endsWith('|  |'));
+  expect(undescribed, 'these keys need .describe() in their schema').toEqual([]);
+  await expect(text).toMatchFileSnapshot(`../../${path}`);
+});

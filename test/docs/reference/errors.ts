@@ -1,0 +1,52 @@
+/** The page about error codes. A code without a line here is a compile error. */
+import { type ErrorCode, ExpectedError, errorCodes } from '../../../proto/errors.ts';
+import { code, page, table } from './markdown.ts';
+
+const advice: Readonly<Record<ErrorCode, string>> = {
+  NO_LEADER:
+    'Retry: an election takes seconds. If it lasts, see [lost quorum](../production.md#the-quorum-is-lost). Reads with `?stale` still work.',
+  NO_SERVERS: 'Look for servers in `rollcall members`. Check `retry_join`, `datacenter` and port 8300.',
+  NOT_LEADER: 'Retry. Servers normally forward the request to the leader.',
+  OUTCOME_UNKNOWN: 'The write may have been applied. Read the value, or repeat the write.',
+  TIMEOUT: 'Retry. A write may have been applied. If it lasts, check the load and the disks of the servers.',
+  CONNECTION_LOST: 'Retry; the agent connects again by itself. A write may have been applied.',
+  CANNOT_WRITE: 'Free space in the data directory of that server, or replace its disk.',
+  TOO_LARGE: 'Send a smaller body.',
+  BUSY: 'Retry after a pause, with fewer requests at a time.',
+  BAD_REQUEST: 'Correct the field or parameter that the message names.',
+  PERMISSION_DENIED: 'Use a token with the right that the message names.',
+  TOKEN_UNKNOWN: 'The token is wrong, deleted or expired. Use another one.',
+  NOT_FOUND: 'Check the name or id. `/v1/agent/…` knows only the services and checks of that agent.',
+  NAME_TAKEN: 'Set another `node_name`, or stop the other agent.',
+  NODE_ID_IN_USE: 'Do not copy `node_id` or the data directory to other hosts.',
+  FOREIGN_CLUSTER:
+    'Check `retry_join`. To move an agent to another cluster, start it with an empty data directory.',
+  PROTOCOL:
+    'Check that the address is the RPC port of a rollcall server. If the message names a command level, upgrade.',
+  OFFSET_TRIMMED:
+    'The events were deleted (`event_log`). Read `/v1/events/snapshot`, and continue after its `Offset`.',
+  OFFSET_FUTURE:
+    'The offset may belong to another cluster. Compare the header `X-Rollcall-Log` with its earlier value.',
+  INDEX_CHANGED: 'Read the value again, and repeat the change.',
+  QUORUM: 'Start the failed servers, or add a server first.',
+  DISK_DAMAGED: 'Check the disk, and [replace the server](../production.md#replace-a-server).',
+  DISK_FOREIGN: 'Check `data_dir`, or start with an empty data directory.',
+  DISK_IN_USE: 'Stop the other agent, or set another `data_dir`.',
+  INTERNAL: 'This is a bug. Report it with the log of the server.',
+  CANNOT_LISTEN:
+    'Stop the program that uses the port, or change `ports`. The address must belong to this host.',
+  STOPPING: 'Send the request to another agent, or retry after the restart.',
+};
+
+export function errorsPage(): string {
+  const rows = errorCodes.map((name) => {
+    const { status, message } = new ExpectedError(name);
+    return [code(name), String(status), message, advice[name]];
+  });
+  return page(
+    'Errors',
+    `As in Consul, an HTTP error is a status and a message in plain text. Most messages are more specific than the default below, and some
+of Consul's endpoints use another status. An event stream that fails ends with a record that has the code in \`Error.Code\`.`,
+    table(['code', 'status', 'default message', 'what to do'], rows),
+  );
+}

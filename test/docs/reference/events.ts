@@ -1,0 +1,74 @@
+/** The page about events. A kind or cause without a line here is a compile error. */
+import { schemaOf } from '../../../agent/cli/commands/schema.ts';
+import { type EventCause, type EventKind, eventCause, eventKind } from '../../../proto/schema/event.ts';
+import { code, page, table } from './markdown.ts';
+import { keysOf, keyTable, type Schema } from './schema-keys.ts';
+
+const kinds: Readonly<Record<EventKind, string>> = {
+  'node.joined': 'A node has joined the cluster, or was registered through the catalog API.',
+  'node.failed': 'Gossip has declared a node failed. `Evidence` has the probes and suspicions.',
+  'node.recovered': 'A failed node is alive again.',
+  'node.left': 'An agent has left the cluster, or `rollcall force-leave` was used for it.',
+  'node.reaped': 'A node was removed from the catalog.',
+  'node.evidence': 'Evidence that arrived after its `node.failed` event. `Ref` is the offset of that event.',
+  'check.added': 'A check was registered. `To` is its first status.',
+  'check.removed': 'A check was removed.',
+  'check.changed': 'The status of a check has changed. A new output alone is not an event.',
+  'service.registered': 'A service was registered.',
+  'service.deregistered': 'A service was removed.',
+  'maintenance.started': 'A node or service is in maintenance mode. `Output` is the reason.',
+  'maintenance.ended': 'Maintenance mode has ended.',
+  'outage.started': 'Many nodes or checks have failed within a short time; see `notify.outage`.',
+  'outage.ended': 'That outage has ended.',
+  'incident.acknowledged': 'A person has acknowledged a failure. `Evidence` has `Incident` and `By`.',
+  'journal.lost':
+    'The journal of an agent was full while no server was reachable. `Evidence.Count` changes are lost.',
+  'leader.elected': 'A server has become the leader.',
+  'server.added': 'A server was added to the Raft configuration.',
+  'server.removed': 'A server was removed from the Raft configuration.',
+  'security.rejected': 'An agent has dropped foreign gossip packets, for example with a wrong key.',
+  'security.name_conflict': 'Two agents use the same node name.',
+  'agent.stalled': 'The process of an agent did not run for some time.',
+  'agent.clock_jumped': 'The wall clock of a host has jumped.',
+};
+
+const causes: Readonly<Record<EventCause, string>> = {
+  '': 'No cause applies.',
+  probe: 'Gossip probes got no answer.',
+  check: 'The result of a check, or an observation of the agent about itself.',
+  ttl: 'A TTL check was updated or has expired.',
+  join: 'The agent has joined.',
+  leave: 'The agent has left.',
+  operator: 'A command or a request to the HTTP API.',
+  maintenance: 'Maintenance mode.',
+  sync: 'Anti-entropy found a difference between the agent and the catalog.',
+  reap: 'Gossip no longer knows the member; see `reconnect_timeout`.',
+  stale: 'The newest result is too old; see `stale_after`.',
+  overflow: 'The journal was full.',
+  security: 'Gossip that the agent has rejected.',
+  raft: 'An election, or a change of the Raft configuration.',
+  late: 'It happened while the servers had no leader. `ObservedAt` is the original time.',
+};
+
+export function eventsPage(): string {
+  const { event = {}, gap = {}, position = {}, error = {} } = (schemaOf('record') as Schema).$defs ?? {};
+  return page(
+    'Events',
+    '[Read events](../events.md) explains streams and cursors. `rollcall schema record` prints the JSON Schema.',
+    '## Kinds',
+    table(
+      ['kind', 'meaning'],
+      eventKind.options.map((kind) => [code(kind), kinds[kind]]),
+    ),
+    '## Fields',
+    keyTable(keysOf(event)),
+    '## Causes',
+    table(
+      ['cause', 'meaning'],
+      eventCause.options.map((cause) => [code(cause), causes[cause]]),
+    ),
+    '## Other records in a stream',
+    'Only events have an `Offset`.',
+    keyTable([gap, position, error].flatMap((record) => keysOf(record))),
+  );
+}

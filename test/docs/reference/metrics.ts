@@ -1,0 +1,49 @@
+/** The page about metrics, from the functions that collect them. */
+import { agentMetrics } from '../../../agent/http/metrics/agent-metrics.ts';
+import { clusterMetrics } from '../../../agent/http/metrics/cluster-metrics.ts';
+import type { Metric } from '../../../agent/http/metrics/metric.ts';
+import { code, page, table } from './markdown.ts';
+
+export async function metricsPage(): Promise<string> {
+  const { agent, cluster } = await sampleMetrics();
+  return page(
+    'Metrics',
+    '[Prometheus and Grafana](../metrics.md) explains how to collect them.',
+    '## Of every agent',
+    'The `rollcall_raft_` metrics exist only on servers, and `rollcall_server_connected` only on client agents.',
+    metricTable(agent),
+    '## Of the cluster',
+    'Only the leader has these, so a sum over all agents is correct.',
+    metricTable(cluster),
+  );
+}
+
+function metricTable(metrics: readonly Metric[]): string {
+  const rows = metrics.map(({ name, type, help, values: [first] }) => {
+    if (first === undefined) throw new Error(`${name} has no value: extend sampleMetrics()`);
+    return [code(name), type, Object.keys(first.labels).map(code).join(', '), help];
+  });
+  return table(['name', 'type', 'labels', 'meaning'], rows);
+}
+
+/** The metrics of an agent that has one of everything. Only names and labels are meaningful. */
+export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metric[] }> {
+  const check = { id: 'disk', status: 'critical', changedAtMs: 1, durationMs: 1 };
+  const answers: Readonly<Record<string, unknown>> = {
+    status: { firstOffset: 1, lastOffset: 1 },
+    'cursor.list': { cursors: [{}] },
+    'server.health': { servers: [{}], failureTolerance: 0 },
+    'catalog.query': { rows: { nodes: [{}], services: [], checks: [check] } },
+    'notify.status': { configured: true, lag: 0, receivers: [{}] },
+  };
+  const context = {
+    facts: { startedAtMs: 0 },
+    local: { checks: () => [check], measured: () => [{ metrics: [{}] }] },
+    membership: { members: () => [], stats: async () => ({}) },
+    journalLength: () => 0,
+    poolStatus: () => ({ used: null }),
+    raftStatus: () => ({ state: 'Leader' }),
+    rpc: { call: async (method: string) => answers[method] },
+  } as unknown as Parameters<typeof agentMetrics>[0] & Parameters<typeof clusterMetrics>[0];
+  return { agent: await agentMetrics(context), cluster: await clusterMetrics(context) };
+}

@@ -1,0 +1,125 @@
+/** Follows a document in a temporary folder: saves its files and runs its commands. The conventions are in CONTRIBUTING.md. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { expect } from 'vitest';
+import { type Ports, program } from '../e2e/agents.ts';
+import { blocksOf, read } from './documents.ts';
+
+/** Such commands change the machine. The scripts in test/package run them. */
+const installs = /\b(sudo|npm|docker) /;
+const patience = { timeout: 90_000, interval: 200 };
+
+export class Walkthrough {
+  readonly #folder: string;
+  readonly #ports: Ports;
+  readonly #replacements: Readonly<Record<string, string | number>>;
+  /** Process groups that may still run. */
+  readonly #groups: number[] = [];
+  #runs = 0;
+
+  /** Commands connect to the agent at `ports`. `replacements` are for other ports and URLs in the document. */
+  constructor(folder: string, ports: Ports, replacements: Readonly<Record<string, string | number>> = {}) {
+    this.#folder = folder;
+    this.#ports = ports;
+    const portFlags = `--http-port ${ports.http} --dns-port ${ports.dns} --serf-port ${ports.serf} --server-port ${ports.server}`;
+    this.#replacements = {
+      '/etc/': `${folder}/etc/`,
+      '/tmp/': `${folder}/`,
+      'agent --dev': `agent --dev ${portFlags}`,
+      8500: ports.http,
+      8600: ports.dns,
+      8301: ports.serf,
+      ...replacements,
+    };
+    this.save('bin/rollcall', `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`, 0o755);
+  }
+
+  /** Returns the absolute path. */
+  save(name: string, text: string, mode = 0o600): string {
+    const path = resolve(this.#folder, name);
+    if (!path.startsWith(`${this.#folder}/`)) throw new Error(`${name} is outside of the temporary folder`);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text, { mode });
+    return path;
+  }
+
+  /** The text with the paths and ports of this test. */
+  localized(text: string): string {
+    const pattern = Object.keys(this.#replacements).map(escaped).join('|');
+    return text.replace(new RegExp(pattern, 'g'), (found) => String(this.#replacements[found]));
+  }
+
+  async follow(document: string): Promise<void> {
+    const blocks = blocksOf(this.localized(read(document)));
+    const runsBefore = this.#runs;
+    for (const [index, { language, text }] of blocks.entries()) {
+      const file = /^# (\S+\.(?:yaml|hcl))\n/.exec(text)?.[1];
+      const next = blocks[index + 1];
+      if (file !== undefined) this.save(file, text);
+      else if (language === 'sh' && !installs.test(text))
+        await this.#run(text, next?.language === 'text' ? next.text : null);
+    }
+    expect(this.#runs, `commands in ${document}`).toBeGreaterThan(runsBefore);
+  }
+
+  stop(): void {
+    for (const group of this.#groups) {
+      try {
+        process.kill(-group, 'SIGKILL');
+      } catch {
+        // All of its processes have ended.
+      }
+    }
+  }
+
+  async #run(script: string, shown: string | null): Promise<void> {
+    const keepsRunning = script.endsWith('# keeps running\n');
+    if (shown !== null) {
+      const running = keepsRunning ? this.#start(script) : null;
+      const output = async () => (running ?? (await this.#complete(script))).output();
+      await expect.poll(output, { ...patience, message: script }).toMatch(patternOf(shown));
+    } else if (keepsRunning) {
+      this.#start(script);
+    } else {
+      const { exitCode, output } = await this.#complete(script);
+      expect(exitCode, `${script}\n${output()}`).toBe(0);
+    }
+  }
+
+  async #complete(script: string) {
+    const { child, output } = this.#start(script);
+    const [exitCode] = await once(child, 'exit');
+    return { exitCode, output };
+  }
+
+  #start(script: string) {
+    const log = this.save(`output-${++this.#runs}`, '');
+    const child = spawn('bash', ['-e', '-o', 'pipefail', '-c', `exec >>'${log}' 2>&1\n${script}`], {
+      cwd: this.#folder,
+      env: {
+        PATH: `${join(this.#folder, 'bin')}:${process.env.PATH}`,
+        HOME: this.#folder,
+        ROLLCALL_HTTP_ADDR: `127.0.0.1:${this.#ports.http}`,
+      },
+      detached: true,
+      stdio: 'ignore',
+    });
+    if (/(&|# keeps running)$/m.test(script)) this.#groups.push(child.pid!);
+    return { child, output: () => readFileSync(log, 'utf8') };
+  }
+}
+
+/** Matches an output that has all these lines, in any order and with any width of columns. */
+function patternOf(shown: string): RegExp {
+  const lines = shown
+    .trim()
+    .split('\n')
+    .map((line) => escaped(line.trim()).replace(/ *… */g, '.*').replace(/\s+/g, '\\s+'));
+  return new RegExp(`^${lines.map((line) => `(?=[^]*?${line})`).join('')}`);
+}
+
+function escaped(text: string): string {
+  return text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+}
