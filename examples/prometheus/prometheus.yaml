@@ -1,4 +1,4 @@
-# Scrapes every agent. Add the token of an ACL policy with `agent: read` if the agents have `acl:`.
+# Scrapes the servers. If they have `acl:`, add a token with agent:read, node:read and service:read.
 global:
   scrape_interval: 15s
 rule_files: [rules.yaml]

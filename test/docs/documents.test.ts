@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { run } from '../../agent/cli/program.ts';
-import { plainDisplay } from '../../agent/cli/terminal.ts';
+import { buildProgram } from '../../agent/cli/program.ts';
 import { loadConfig } from '../../agent/config/load.ts';
 import { formatProblem } from '../../agent/config/problems.ts';
 import { fileSchema } from '../../agent/config/schema.ts';
 import { allRoutes } from '../../agent/http/routes.ts';
 import { checkInput } from '../../proto/schema/definitions.ts';
 import { notifySchema } from '../../proto/schema/notify.ts';
+import { Terminal } from '../agent/cli/harness.ts';
 import { blocksOf, codeSpansOf, documents, proseOf, read, root } from './documents.ts';
 import { sampleMetrics } from './reference/metrics.ts';
 
@@ -67,7 +67,7 @@ test('YAML blocks are valid configuration', () =>
       writeFileSync(file, text);
       const { problems } = await loadConfig({ paths: [file], flags: {}, partial: true });
       // Warnings name the secrets and programs that this machine does not have.
-      const errors = problems.filter(({ severity }) => severity === 'error');
+      const errors = problems.filter(({ level }) => level === 'error');
       expect.soft(errors.map(formatProblem)).toEqual([]);
       return errors.length === 0;
     },
@@ -90,21 +90,20 @@ test('the right column of translation tables has valid keys and values', () =>
     },
   ));
 
-test('commands and their options exist', () =>
-  expectAll(100, commandsOf, async (command) => {
-    const words = command.split(/\s+/).slice(1);
-    const path: string[] = [];
-    let help = await helpOf(path);
-    for (const word of words) {
-      const [, subcommands] = help.split(/^Commands:$/m);
-      if (!/^[a-z][a-z-]*$/.test(word) || (path.length > 0 && subcommands === undefined)) break;
-      if (!new RegExp(`^  ${word}[ |]`, 'm').test(help)) return false;
-      path.push(word);
-      help = await helpOf(path);
+test('commands and their options exist', async () => {
+  const program = await buildProgram(new Terminal(), () => true);
+  await expectAll(100, commandsOf, (line) => {
+    let command = program;
+    for (const word of line.split(/\s+/).slice(1)) {
+      if (!/^[a-z][a-z-]*$/.test(word) || command.commands.length === 0) break;
+      const inner = command.commands.find((candidate) => candidate.name() === word);
+      if (inner === undefined) return false;
+      command = inner;
     }
-    const optionsIn = (text: string): string[] => text.match(/--[a-z][a-z-]*/g) ?? [];
-    return optionsIn(command).every((option) => optionsIn(help).includes(option));
-  }));
+    const known = ['--help', ...command.options.map(({ long }) => long)];
+    return (line.match(/--[a-z][a-z-]*/g) ?? []).every((option) => known.includes(option));
+  });
+});
 
 test('paths of the HTTP API exist', () => {
   const routes = [...Object.keys(allRoutes).map((key) => key.split(' ')[1]!), '/v1/openapi.json'];
@@ -155,18 +154,4 @@ function commandsOf(markdown: string): string[] {
   return [...lines, ...codeSpansOf(markdown)].flatMap(
     (line) => /^(?:sudo (?:-u \w+ )?)?(rollcall [^|>#&]+)/.exec(line)?.[1] ?? [],
   );
-}
-
-const helpTexts = new Map<string, string>();
-
-async function helpOf(path: readonly string[]): Promise<string> {
-  let help = helpTexts.get(path.join(' ')) ?? '';
-  if (help !== '') return help;
-  const print = async (text: string) => {
-    help += text;
-  };
-  const stopSignal = () => new AbortController().signal;
-  await run([...path, '--help'], { env: {}, display: plainDisplay, print, printError: print, stopSignal });
-  helpTexts.set(path.join(' '), help);
-  return help;
 }

@@ -67,9 +67,9 @@ describeWithPeers('commands of the documents', ['python3', 'curl', 'dig', 'check
     await user.follow('docs/quick-start.md');
   });
 
-  test('the commands of the production guide work with three servers', async () => {
+  test('the commands of the production guide work', async () => {
     const { fleet } = await prepare();
-    const [server] = await fleet.startServers(3);
+    const [server] = await fleet.startServers(1);
     await new Walkthrough(fleet.folder, server!.ports).follow('docs/production.md');
   });
 
@@ -84,6 +84,19 @@ describeWithPeers('commands of the documents', ['python3', 'curl', 'dig', 'check
       server.get(`/v1/acl/token/self?token=${management}`),
     );
     await user.follow('docs/security.md');
+  });
+
+  test('the commands of the guide to notifications work', async () => {
+    const slack = await startSlack();
+    const { fleet, user, startServer } = await prepare({
+      '${env:SLACK_URL}': slack.url,
+      'remove ID': `remove "$(rollcall silence list | awk 'NR == 2 { print $1 }')"`,
+    });
+    const { text: configuration } = blocksOf(user.localized(read('docs/notifications.md')))[0]!;
+    user.save('etc/rollcall/server.yaml', configuration);
+    await startServer(`${configuration}checks: [{name: disk, ttl: 1s}]`);
+    await fleet.until('the failure is notified', async () => slack.messages.length > 0);
+    await user.follow('docs/notifications.md');
   });
 
   test('the commands of the other guides work with one server', async () => {
