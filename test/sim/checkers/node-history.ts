@@ -86,9 +86,9 @@ export class NodeHistory {
     return '';
   }
 
-  /** Absences that ended before the node joined the catalog are not in the event log. */
+  /** Absences that ended before the node joined the catalog may be missing. */
   #compareAbsences(events: readonly HealthEvent[], joinedMs: number, nowMs: number): string {
-    const missing = new Set(this.absences.filter(({ untilMs }) => untilMs > joinedMs));
+    const missing = new Set(this.absences);
     for (const event of events) {
       const { Kind, To, Offset } = event;
       if (Kind !== 'node.failed' && Kind !== 'node.left') continue;
@@ -96,8 +96,12 @@ export class NodeHistory {
       if (absence === undefined) return `event ${Offset} says that ${this.name} ${To}, but it did not`;
       missing.delete(absence);
     }
-    for (const { kind, fromMs, untilMs } of missing) {
-      if (Math.min(untilMs, nowMs) - fromMs < detectedMs[kind]) continue;
+    for (const absence of missing) {
+      const { kind, fromMs, untilMs } = absence;
+      if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < detectedMs[kind]) continue;
+      // A short return may be missing too. The event log then has two absences as one.
+      const before = this.absences[this.absences.indexOf(absence) - 1];
+      if (before !== undefined && !missing.has(before) && fromMs - before.untilMs < detectedMs.left) continue;
       return `${this.name} ${kind} at ${(fromMs / 1_000).toFixed(3)} s, and the event log does not have it`;
     }
     return '';
