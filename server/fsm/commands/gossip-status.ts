@@ -13,7 +13,15 @@ import {
 import { recordExit } from './outages.ts';
 
 export function applyNodeAlive(change: Change, body: Body<'node.alive'>): ApplyResult {
-  const admitted = upsertAgentNode(change, body.identity);
+  const { identity } = body;
+  const known = change.catalog.node(identity.node);
+  // Gossip does not have these fields, and the agent may have written them since this command was proposed.
+  const ofAgent = known?.id === identity.nodeId && !known.external ? known : identity;
+  const admitted = upsertAgentNode(change, {
+    ...identity,
+    taggedAddresses: ofAgent.taggedAddresses ?? {},
+    meta: ofAgent.meta ?? {},
+  });
   if ('error' in admitted) return admitted;
   const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted);
   if (row.incarnation !== body.incarnation) change.catalog.noteIncarnation(row.name, body.incarnation);

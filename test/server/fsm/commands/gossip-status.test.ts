@@ -146,3 +146,11 @@ test('removing a server that left also removes its services and checks', () => {
     expect([nodes.rows.nodes.map(({ name }) => name), nodes.index]).toEqual([['s1'], index]);
   }
 });
+
+test('node.alive after the first journal of an agent keeps its node metadata', () => {
+  const harness = new FsmHarness();
+  const identity = { ...identityOf('web-1'), meta: { rack: '4' } };
+  harness.commit({ kind: 'journal', v: 1, identity, journalId: 'j', records: [] });
+  harness.alive('web-1');
+  expect(harness.fsm.state.catalog.node('web-1')?.meta).toEqual({ rack: '4' });
+});
