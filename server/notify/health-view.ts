@@ -18,6 +18,8 @@ export interface HealthView {
   /** All problems, or those of one node. */
   problems(node?: string): Iterable<Problem>;
   suppressedBy(alert: Alert & { readonly incidents: readonly string[] }, wallMs: number): Suppression | null;
+  /** Whether its agent reported the problem after it had left, as happens while a host shuts down. */
+  isAfterLeave(problem: Problem): boolean;
   hasParent(alert: Alert): boolean;
   outageOf(alert: Alert): Outage | null;
   /** Metadata that nearly all of these nodes have and few others, as `name=value`. It may point to the cause. */
@@ -30,6 +32,8 @@ const commonShare = 0.8;
 
 export function healthView(state: () => Readonly<State>): HealthView {
   return {
+    isAfterLeave: ({ node, offset }) =>
+      state().catalog.node(node)?.state === 'left' && offset > (state().nodeExits.get(node)?.offset ?? 0),
     hasParent: (alert) => hasParent(state().catalog, alert),
     outageOf: (alert) => outageOf(state(), alert),
     commonMeta: (nodes) => (nodes.size < commonNodesMin ? [] : commonMeta(state(), nodes)),
@@ -79,7 +83,8 @@ function commonMeta({ catalog }: Readonly<State>, nodes: ReadonlySet<string>): s
 function stateOf(state: Readonly<State>, node: string, check: string): Transition | null {
   const row = state.catalog.node(node);
   const atMs = state.events.timeMs;
-  if (row === undefined || row.state === 'left') return { kind: 'nodeGone', node, atMs };
+  if (row === undefined) return { kind: 'nodeGone', node, atMs };
+  if (row.state === 'left') return { kind: 'nodeLeft', node, atMs };
   if (check === '') return row.state === 'failed' ? failedNode(state, row) : { kind: 'nodeBack', node, atMs };
   const found = state.catalog.check(node, check);
   if (found === undefined) return { kind: 'ended', node, check, status: '', output: '', atMs };

@@ -26,12 +26,16 @@ type Failing = Pick<Alert, 'node' | 'service' | 'check'>;
 
 /** How often flapping nodes and checks are tested for being steady. */
 const flapCheckMs = 30_000;
+/** Notified problems stay open for this time after their agent has left, so that its restart does not notify them again. */
+const restartMs = 120_000;
 
 export class Incidents {
   readonly #ports: IncidentsPorts;
   readonly #routing: Routing;
   readonly #burst: Burst;
   readonly #receivers: ReadonlyMap<string, ReceiverIncidents>;
+  /** By node: when its time for a restart ends, in cluster time. With a new leader, this time begins again. */
+  readonly #restarting = new Map<string, number>();
   #flapsDueMs = 0;
 
   constructor(ports: IncidentsPorts) {
@@ -58,6 +62,7 @@ export class Incidents {
     const flapsMs = this.#ports.problems.hasRecentChanges ? this.#flapsDueMs : never;
     return Math.min(
       flapsMs,
+      earliest(this.#restarting.values(), (dueMs) => dueMs),
       earliest(this.#receivers.values(), ({ dueMs }) => dueMs),
     );
   }
@@ -94,13 +99,20 @@ export class Incidents {
   apply(transition: Transition, now: Now): void {
     switch (transition.kind) {
       case 'problem':
+        if (this.#ports.health.isAfterLeave(transition)) return;
         if (this.#ports.problems.put(transition, now.wallMs)) this.#countInBurst(transition, now);
         this.#route(keyOf(transition), now);
         return;
       case 'ended':
         this.#end(transition, transition, now);
         return;
+      case 'nodeLeft':
+        this.#awaitRestart(transition, now);
+        return;
       case 'nodeBack':
+        // The agent needs some time to register its checks again.
+        if (this.#restarting.has(transition.node))
+          this.#restarting.set(transition.node, now.elapsedMs + restartMs);
         this.#end({ ...transition, check: '' }, { status: 'alive', output: '', atMs: transition.atMs }, now);
         return;
       case 'serviceGone':
@@ -118,6 +130,7 @@ export class Incidents {
   /** Makes the notifications that are due. */
   run(now: Now): void {
     if (this.#flapsDueMs <= now.elapsedMs) this.#endFlapping(now);
+    for (const [node, dueMs] of this.#restarting) if (dueMs <= now.elapsedMs) this.#endRestart(node, now);
     for (const receiver of this.#receivers.values()) receiver.run(now);
   }
 
@@ -172,6 +185,24 @@ export class Incidents {
       (each) => each.node === node && (service === undefined || each.service === service),
     );
     for (const each of gone) this.#end(each, { status: '', output: '', atMs }, now);
+  }
+
+  #awaitRestart({ node, atMs }: { node: string; atMs: number }, now: Now): void {
+    for (const each of this.failing((other) => other.node === node)) {
+      const staysOpen = each.check !== '' && this.#notifiedIn(keyOf(each)).length > 0;
+      if (staysOpen) this.#restarting.set(node, now.elapsedMs + restartMs);
+      else this.#end(each, { status: '', output: '', atMs }, now);
+    }
+  }
+
+  /** Ends the problems of checks that have not returned. */
+  #endRestart(node: string, now: Now): void {
+    this.#restarting.delete(node);
+    for (const each of this.failing((other) => other.node === node)) {
+      const state = this.#ports.health.stateOf(each);
+      const isGone = state?.kind === 'nodeLeft' || (state?.kind === 'ended' && state.status === '');
+      if (isGone) this.#end(each, { status: '', output: '', atMs: now.wallMs }, now);
+    }
   }
 
   /** A check that is steady and still fails is a new problem for the receiver. */

@@ -45,6 +45,8 @@ export type Transition =
   | { readonly kind: 'serviceGone'; readonly node: string; readonly service: string; readonly atMs: number }
   /** The node and its checks no longer exist. */
   | { readonly kind: 'nodeGone'; readonly node: string; readonly atMs: number }
+  /** The agent has stopped cleanly, perhaps only for a restart. */
+  | { readonly kind: 'nodeLeft'; readonly node: string; readonly atMs: number }
   /** The node is back, perhaps with checks that have had a problem since before. */
   | { readonly kind: 'nodeBack'; readonly node: string; readonly atMs: number };
 
@@ -141,6 +143,7 @@ export function transitionOf(event: HealthEvent): Transition | null {
     case 'node.recovered':
       return { kind: 'nodeBack', node, atMs };
     case 'node.left':
+      return { kind: event.Cause === 'operator' ? 'nodeGone' : 'nodeLeft', node, atMs };
     case 'node.reaped':
       return { kind: 'nodeGone', node, atMs };
     default:

@@ -83,11 +83,13 @@ export class NotificationsChecker {
    */
   difference(receiver: string, events: readonly HealthEvent[]): string {
     const newest = [...this.#incidents.values()].filter((each) => each.receiver === receiver);
-    const { started, open } = problemsOf(events);
+    const { started, open, optional } = problemsOf(events);
     const offsets = new Set(newest.flatMap(({ alerts }) => alerts.map(({ offset }) => offset)));
     const missing = started.find(({ Offset }) => !offsets.has(Offset));
     if (missing !== undefined) return `${receiver} was not notified of event ${missing.Offset}`;
-    const firing = newest.flatMap(({ kind, alerts }) => (kind === 'resolved' ? [] : alerts.map(nameOf)));
+    const firing = newest
+      .flatMap(({ kind, alerts }) => (kind === 'resolved' ? [] : alerts.map(nameOf)))
+      .filter((name) => !optional.has(name));
     const expected = [...open].toSorted().join(', ');
     return firing.toSorted().join(', ') === expected
       ? ''
@@ -103,22 +105,35 @@ function nameOf({ node, check }: { readonly node: string; readonly check: string
   return `${node}/${check}`;
 }
 
-/** The events that start a problem, and the nodes and checks that still have one. */
-function problemsOf(events: readonly HealthEvent[]): { started: HealthEvent[]; open: Set<string> } {
+/**
+ * The events that start a problem, and the nodes and checks that still have one. `optional`: failing checks whose agent has left since
+ * their last event. Whether they are open depends on the time since then.
+ */
+function problemsOf(events: readonly HealthEvent[]) {
   const started: HealthEvent[] = [];
   const open = new Set<string>();
+  const optional = new Set<string>();
+  const left = new Set<string>();
   for (const event of events) {
     const transition = transitionOf(event);
     if (transition === null || transition.kind === 'outage') continue;
     const { node } = transition;
-    if (transition.kind === 'problem') {
-      if (!open.has(nameOf(transition))) started.push(event);
+    const ofNode = (names: Set<string>) => [...names].filter((name) => name.startsWith(`${node}/`));
+    if (transition.kind === 'problem' && left.has(node)) optional.add(nameOf(transition));
+    else if (transition.kind === 'problem') {
+      if (!optional.delete(nameOf(transition)) && !open.has(nameOf(transition))) started.push(event);
       open.add(nameOf(transition));
-    } else if (transition.kind === 'ended') open.delete(nameOf(transition));
-    else if (transition.kind === 'nodeBack') open.delete(`${node}/`);
-    else if (transition.kind === 'nodeGone') {
-      for (const name of open) if (name.startsWith(`${node}/`)) open.delete(name);
+    } else if (transition.kind === 'ended') {
+      for (const names of [open, optional]) names.delete(nameOf(transition));
+    } else if (transition.kind === 'nodeBack') {
+      open.delete(`${node}/`);
+      left.delete(node);
+    } else if (transition.kind === 'nodeLeft' || transition.kind === 'nodeGone') {
+      left.add(node);
+      open.delete(`${node}/`);
+      for (const name of ofNode(open)) if (open.delete(name)) optional.add(name);
+      if (event.Kind === 'node.reaped') for (const name of ofNode(optional)) optional.delete(name);
     }
   }
-  return { started, open };
+  return { started, open, optional };
 }
