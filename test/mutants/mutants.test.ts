@@ -1,4 +1,4 @@
-/** Checks that all mutants match the sources, and runs three of them. `run.ts` runs all. */
+/** Checks that all mutants match the sources, and runs four of them. `run.ts` runs all. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mutants } from './mutants.ts';
 import { MutantTree, mutated } from './tree.ts';
@@ -20,6 +20,7 @@ test('every mutant matches its source file once and has a unique name', async ()
 test.each([
   ['two-votes-in-one-term', 'one vote a term'],
   ['no-deduplication', 'first answer'],
+  ['incident-not-saved', 'notified once'],
   ['no-sync-after-connect', 'convergence'],
 ])('the simulator finds %s by the rule: %s', async (name, rule) => {
   const mutant = mutants.find((each) => each.name === name)!;

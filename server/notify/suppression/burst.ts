@@ -6,13 +6,15 @@ import type { OutageSettings } from './outage-guard.ts';
 
 /** Incidents wait until no further node has failed for this time. */
 const quietMs = 5_000;
-const holdMsMax = 30_000;
+/** Gossip needs about this long to detect the failure of 200 hosts. */
+const holdMsMax = 60_000;
 
 /** All times are cluster time in milliseconds. */
 export class Burst {
   readonly #settings: OutageSettings;
   /** Failing nodes and their failing checks, oldest first. */
   readonly #nodes = new Map<string, { readonly atMs: number; readonly checks: Set<string> }>();
+  #startMs = 0;
   #lastMs = 0;
 
   constructor(settings: OutageSettings) {
@@ -20,7 +22,7 @@ export class Burst {
   }
 
   add(node: string, check: string, nowMs: number): void {
-    this.#expire(nowMs);
+    if (!this.isActive(nowMs)) this.#startMs = nowMs;
     const entry = this.#nodes.get(node) ?? { atMs: nowMs, checks: new Set() };
     this.#nodes.set(node, entry);
     entry.checks.add(check);
@@ -39,7 +41,9 @@ export class Burst {
 
   /** The earliest time for the first notification of an incident that was opened during a burst. */
   holdsUntilMs(openedMs: number): number {
-    return Math.min(this.#lastMs + quietMs, openedMs + holdMsMax);
+    // Counted from the start of the burst, so that a problem does not wait again when it moves into an outage.
+    const periods = Math.floor((openedMs - this.#startMs) / holdMsMax) + 1;
+    return Math.min(this.#lastMs + quietMs, this.#startMs + periods * holdMsMax);
   }
 
   #expire(nowMs: number): void {

@@ -298,3 +298,12 @@ test('the incident id of a problem from the catalog is valid in an HTTP header',
   harness.settle();
   expect(harness.sent[0]!.incident).toMatch(/^[\w-]+$/);
 });
+
+test('while nodes keep failing, problems wait for an outage for at most a minute', () => {
+  const harness = routed();
+  // One per second.
+  for (let n = 0; n < 64; n++) harness.set(`web-${n}`, 'critical');
+  expect(harness.sent).toHaveLength(4);
+  harness.set('web-64', 'critical');
+  expect(harness.sent).toHaveLength(64);
+});
