@@ -52,7 +52,7 @@ export class NotifiedProblems {
     for (const alert of alerts) {
       if (alert.resolvedMs !== null) open.nodes.delete(alert.node);
       else if (!open.nodes.has(alert.node)) {
-        this.#checkStart(notification, alert);
+        this.#checkStart(notification, alert, open.first.kind === 'outage');
         open.nodes.add(alert.node);
       }
     }
@@ -65,13 +65,13 @@ export class NotifiedProblems {
     this.#open.delete(name);
   }
 
-  #checkStart({ receiver, kind, incident }: Notification, { node, output }: Alert): void {
+  #checkStart({ receiver, kind, incident }: Notification, { node, output }: Alert, isOutage: boolean): void {
     const text = () => `${receiver} gets ${output} of ${node} as ${kind} in ${incident}`;
     const reason = this.#forbidden.get(output);
     // An outage lists all its members, also dependent ones and those that were notified before.
     const isAllowed =
       reason === undefined ||
-      (kind === 'outage' && (reason === 'dependent' || this.nodes(receiver, false).includes(node)));
+      (isOutage && (reason === 'dependent' || this.nodes(receiver, false).includes(node)));
     this.#violations.check(isAllowed, `none for ${reason} problems`, text);
     if (kind !== 'firing') return;
     this.#violations.check(!this.wasNotified(receiver, output), 'notified once', text);
