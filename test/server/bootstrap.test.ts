@@ -50,7 +50,7 @@ class Server {
 
   crash(): void {
     this.isUp = false;
-    this.bootstrap.stop();
+    void this.bootstrap.stop();
   }
 
   restart(): void {
