@@ -11,7 +11,7 @@ import type { CheckRow, NodeRow, OwnCheck, OwnService, ServiceRow } from './sche
 import type { AclCommand, AutopilotConfig, CommandBody } from './schema/command.ts';
 import type { StreamRecord } from './schema/event.ts';
 import type { AgentIdentity, JournalRecord } from './schema/journal.ts';
-import type { SilenceDraft, SilenceStatus } from './schema/silence.ts';
+import type { SilenceDraft, SilenceStatus } from './schema/notify/silence.ts';
 
 /**
  * Consistency of a read: from a leader with a lease, from a leader confirmed by a quorum, or from any server.

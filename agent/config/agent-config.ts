@@ -5,7 +5,7 @@
 import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import type { Endpoint } from '../../proto/ports.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
-import type { NotifyConfig } from '../../proto/schema/notify.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { GossipConfig } from '../gossip/config.ts';
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error';

@@ -7,7 +7,7 @@ import { isIP } from 'node:net';
 import { z } from 'zod';
 import { messageOf } from '../../proto/errors.ts';
 import { labelBytesMax } from '../../proto/gossip/label.ts';
-import { notifySchema } from '../../proto/schema/notify.ts';
+import { notifySchema } from '../../proto/schema/notify/settings.ts';
 import { isUnspecified, parseAddress } from '../../proto/text/address.ts';
 import { parseDuration } from '../../proto/text/duration.ts';
 import { isUuid } from '../../proto/text/uuid.ts';

@@ -11,7 +11,7 @@ import {
   parseCheckDefinition,
   parseServiceDefinition,
 } from '../../proto/schema/definitions.ts';
-import { silenceMsMax } from '../../proto/schema/silence.ts';
+import { silenceMsMax } from '../../proto/schema/notify/silence.ts';
 
 type Body = Readonly<Record<string, unknown>>;
 

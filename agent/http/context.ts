@@ -5,7 +5,7 @@ import type { Rpc } from '../../proto/rpc.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import type { ConfigDifference } from '../config/config-diff.ts';
+import type { ConfigDifference } from '../config/reload/config-diff.ts';
 import type { Diagnosis } from '../doctor/finding.ts';
 import type { Membership } from '../gossip/membership.ts';
 import type { KeyOperation } from '../gossip/serf/internal-queries.ts';

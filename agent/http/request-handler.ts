@@ -1,18 +1,18 @@
 /** The rules for every path of the API: access, methods, bodies and errors. Routes contain only what is special about them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import { deniedReason } from './access.ts';
+import { accessOf, authorize, forClient, secretOf } from './access/authorize.ts';
+import { deniedReason } from './access/blocked-requests.ts';
+import { readOnlyReason } from './access/read-only.ts';
 import type { ActiveRequests } from './active-requests.ts';
-import { accessOf, authorize, forClient, secretOf } from './authorize.ts';
 import { readBody } from './body.ts';
 import { watchBody } from './body-timeout.ts';
 import { openApiRoutes } from './openapi/routes.ts';
-import { readOnlyReason } from './read-only.ts';
 import { ApiRequest, decodePath, noBody, parseTarget, type RequestParts } from './request.ts';
 import { type ApiResponse, empty, type Headers, sendResponse, text } from './response.ts';
 import { type Route, type RouteContext, Router } from './route.ts';
 import { allRoutes } from './routes.ts';
-import { statusListenerRoutes } from './status-page.ts';
+import { statusListenerRoutes } from './ui/status-page.ts';
 
 /** What a listener serves. Default: everything. */
 export interface Restrictions {

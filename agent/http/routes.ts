@@ -1,7 +1,5 @@
 /** All routes of the HTTP API. */
 
-import { checkValueRoutes } from './check-values.ts';
-import { clusterStatusRoutes } from './cluster-status.ts';
 import { aclRoutes } from './consul/acl.ts';
 import { agentRoutes } from './consul/agent.ts';
 import { agentCheckRoutes } from './consul/agent-checks.ts';
@@ -24,14 +22,16 @@ import { cursorRoutes } from './events/cursors.ts';
 import { eventRoutes } from './events/event-routes.ts';
 import { historyRoutes } from './events/history.ts';
 import { localEventRoutes } from './events/local-events.ts';
-import { gossipStatusRoutes } from './gossip-status.ts';
 import { ackRoutes } from './notify/acknowledge.ts';
 import { silenceRoutes } from './notify/silences.ts';
 import { notifyRoutes } from './notify/status.ts';
-import { remoteWorkRoutes } from './remote-work.ts';
 import { rootRoutes } from './root.ts';
 import type { Routes } from './route.ts';
-import { statusPageRoutes } from './status-page.ts';
+import { checkValueRoutes } from './ui/check-values.ts';
+import { clusterStatusRoutes } from './ui/cluster-status.ts';
+import { gossipStatusRoutes } from './ui/gossip-status.ts';
+import { remoteWorkRoutes } from './ui/remote-work.ts';
+import { statusPageRoutes } from './ui/status-page.ts';
 
 /** `openapi/document.ts` describes each of them, and does not compile without a description. */
 export const allRoutes = {

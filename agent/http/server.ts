@@ -5,7 +5,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { openFilesMax } from '../../proto/open-files.ts';
 import type { Endpoint } from '../../proto/ports.ts';
-import { limitConnections } from './access.ts';
+import { limitConnections } from './access/blocked-requests.ts';
 import { ActiveRequests } from './active-requests.ts';
 import { CatalogReader } from './consul/blocking-query.ts';
 import type { HttpContext } from './context.ts';

@@ -9,7 +9,7 @@ import type { JournalDraft } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import type { DefinitionChange } from '../config/config-diff.ts';
+import type { DefinitionChange } from '../config/reload/config-diff.ts';
 import { Journal } from '../sync/journal.ts';
 import { LocalServices, type LocalSettings } from './local-services.ts';
 import { LocalState, type PersistedRows } from './local-state.ts';

@@ -12,7 +12,7 @@ import { withLabels } from '../../proto/schema/check-labels.ts';
 import { runsPrograms } from '../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import { type DefinitionChange, diffDefinitions, type Registered } from '../config/config-diff.ts';
+import { type DefinitionChange, diffDefinitions, type Registered } from '../config/reload/config-diff.ts';
 import { LocalAliases } from './alias-checks.ts';
 import type { LocalState } from './local-state.ts';
 import { Maintenance, type MaintenanceReasons } from './maintenance.ts';

@@ -7,7 +7,7 @@ import { policyInput, tokenInput } from './acl.ts';
 import { checkRow, nodeRow, ownCheck, ownService, serviceRow } from './catalog.ts';
 import { isCursorName } from './cursor-name.ts';
 import { agentIdentity, journalRecord } from './journal.ts';
-import { silenceDraft } from './silence.ts';
+import { silenceDraft } from './notify/silence.ts';
 
 const count = z.number().int().nonnegative();
 

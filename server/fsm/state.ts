@@ -3,7 +3,7 @@ import type { ServerId } from '../../proto/raft.ts';
 import type { AclPolicy, AclToken } from '../../proto/schema/acl.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
 import type { AutopilotConfig } from '../../proto/schema/command.ts';
-import type { Silence } from '../../proto/schema/silence.ts';
+import type { Silence } from '../../proto/schema/notify/silence.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import type { SavedIndexes } from '../catalog/indexes.ts';
 import type { Acknowledgement } from '../notify/suppression/acknowledgements.ts';

@@ -10,7 +10,7 @@
 
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { NotifyConfig } from '../../proto/schema/notify.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { HealthView } from './health-view.ts';
 import type { Draft } from './incidents/draft.ts';
 import type { Incident, ReceiverTraits } from './incidents/incident.ts';

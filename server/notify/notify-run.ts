@@ -6,7 +6,7 @@ import type { Logger } from '../../proto/logger.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { Clock, Random } from '../../proto/ports.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
-import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify.ts';
+import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { StoredEvent } from '../events/event-cache.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { State } from '../fsm/state.ts';

@@ -1,6 +1,6 @@
 /** Notifies the receivers about problems while this server is the leader. The next leader continues from the records in Raft. */
 import { isExpected, messageOf } from '../../proto/errors.ts';
-import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify.ts';
+import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { NotifyCore } from './core.ts';
 import type { Receiver } from './notification.ts';
 import { NotifyRun, type NotifyRunPorts } from './notify-run.ts';

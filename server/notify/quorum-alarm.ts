@@ -8,7 +8,7 @@ import { sleep } from '../../proto/notifier.ts';
 import type { Clock } from '../../proto/ports.ts';
 import type { ServerId } from '../../proto/raft.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
-import type { NotifyConfig } from '../../proto/schema/notify.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { GossipView } from '../gossip-view.ts';
 import type { NotificationKind, Receiver } from './notification.ts';
 import type { NotifyPorts } from './notify-task.ts';

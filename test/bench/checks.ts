@@ -29,8 +29,8 @@ import { Sandbox } from '../../checks/script/sandbox.ts';
 import { checkTypes } from '../../checks/types/index.ts';
 import { type CheckDefinition, parseCheckDefinition } from '../../proto/schema/definitions.ts';
 import { freePorts } from '../e2e/agents.ts';
-import { cpuMs, rssMiB } from './figures.ts';
-import { Program } from './program.ts';
+import { cpuMs, rssMiB } from './support/figures.ts';
+import { Program } from './support/program.ts';
 
 const intervalMs = 10_000;
 /** After this time, V8 has compiled the code. */

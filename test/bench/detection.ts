@@ -11,8 +11,8 @@
  * probed, so with fewer than nine rounds the ratio may be up to 0.45.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { machineLine, median, ratioLine, spread } from './figures.ts';
-import { GossipCluster } from './gossip-cluster.ts';
+import { machineLine, median, ratioLine, spread } from './support/figures.ts';
+import { GossipCluster } from './support/gossip-cluster.ts';
 
 const silentAtMost = 1.1;
 const killedAtMost = 0.3;

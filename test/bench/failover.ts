@@ -7,8 +7,8 @@
  *     npm run build && node dist/test/bench/failover.js [kills = 20]
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { machineLine, median, ratioLine, spread } from './figures.ts';
-import { type FleetAgent, ServerFleet } from './server-fleet.ts';
+import { machineLine, median, ratioLine, spread } from './support/figures.ts';
+import { type FleetAgent, ServerFleet } from './support/server-fleet.ts';
 
 const consulMs = 2_900;
 const atMost = 0.5;

@@ -25,7 +25,7 @@ import { measureDissemination } from '../sim/gossip/dissemination.ts';
 import { quietLoad } from '../sim/gossip/idle-traffic.ts';
 import { type Detector, detectors, type FalsePositives, runLifeguard } from '../sim/gossip/lifeguard.ts';
 import { sizingRow } from '../sim/gossip/sizing.ts';
-import { machineLine } from './figures.ts';
+import { machineLine } from './support/figures.ts';
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,

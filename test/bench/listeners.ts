@@ -12,8 +12,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { machineLine, median, rssMiB, spread } from './figures.ts';
-import { type FleetAgent, ServerFleet } from './server-fleet.ts';
+import { machineLine, median, rssMiB, spread } from './support/figures.ts';
+import { type FleetAgent, ServerFleet } from './support/server-fleet.ts';
 
 const fewer = 1_000;
 const consulMs = 220;

@@ -17,9 +17,9 @@ import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
 import { CountingWebhook } from '../e2e/counting-webhook.ts';
-import { machineLine, median, quantile, ratioLine, rssMiB } from './figures.ts';
-import { until } from './program.ts';
-import { type FleetAgent, ServerFleet } from './server-fleet.ts';
+import { machineLine, median, quantile, ratioLine, rssMiB } from './support/figures.ts';
+import { until } from './support/program.ts';
+import { type FleetAgent, ServerFleet } from './support/server-fleet.ts';
 
 const kills = process.argv.includes('--kill');
 const names = ['healthy', 'flaky', 'down'];

@@ -7,10 +7,10 @@
  *     npm run build && node dist/test/bench/restart.js [writes = 200000] [checks = 100000] [entries missed = writes / 2]
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { machineLine, median } from './figures.ts';
-import { until } from './program.ts';
-import { type LoadResult, runLoad } from './raw-client.ts';
-import { type FleetAgent, ServerFleet } from './server-fleet.ts';
+import { machineLine, median } from './support/figures.ts';
+import { until } from './support/program.ts';
+import { type LoadResult, runLoad } from './support/raw-client.ts';
+import { type FleetAgent, ServerFleet } from './support/server-fleet.ts';
 
 const readyAtMostMs = 5_000;
 const rateAtLeast = 0.8;

@@ -6,7 +6,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { ServerFleet } from './server-fleet.ts';
+import { ServerFleet } from './support/server-fleet.ts';
 
 const checks = Array.from({ length: 10 }, (_, index) => ({
   Name: `check-${index}`,

@@ -17,10 +17,10 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { cpuMs, machineLine, median, ratioLine, rssMiB } from './figures.ts';
-import { GossipCluster, type Make } from './gossip-cluster.ts';
-import { ServerFleet } from './server-fleet.ts';
 import { nodeFlagsOfService } from './service-flags.ts';
+import { cpuMs, machineLine, median, ratioLine, rssMiB } from './support/figures.ts';
+import { GossipCluster, type Make } from './support/gossip-cluster.ts';
+import { ServerFleet } from './support/server-fleet.ts';
 
 const bytesAtMost = 1.0;
 const cpuAtMost = 1.5;

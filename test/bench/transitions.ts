@@ -8,11 +8,11 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { cpuMs, machineLine, quantile } from './figures.ts';
-import { until } from './program.ts';
-import { ServerFleet } from './server-fleet.ts';
-import type { ListenOptions, ListenResults } from './transition-listeners.ts';
-import type { LoadMessage, LoadOptions } from './transition-load.ts';
+import { cpuMs, machineLine, quantile } from './support/figures.ts';
+import { until } from './support/program.ts';
+import { ServerFleet } from './support/server-fleet.ts';
+import type { ListenOptions, ListenResults } from './support/transition-listeners.ts';
+import type { LoadMessage, LoadOptions } from './support/transition-load.ts';
 
 const serverPort = 8300;
 /** Time until a killed leader is started again. */
@@ -54,8 +54,8 @@ async function killLeaders(fleet: ServerFleet): Promise<void> {
 }
 
 const fleet = await ServerFleet.start(net, 3);
-const load = start('./transition-load.js');
-const subscribers = start('./transition-listeners.js');
+const load = start('./support/transition-load.js');
+const subscribers = start('./support/transition-listeners.js');
 try {
   const urls = fleet.servers.map(({ url }) => url);
   const servers = fleet.servers.map(({ address }) => ({ host: address, port: serverPort }));

@@ -9,8 +9,8 @@
  * (0.08 times); last member after 216 ms, Serf 489 ms (0.44 times).
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { machineLine, median, ratioLine, spread } from './figures.ts';
-import { GossipCluster } from './gossip-cluster.ts';
+import { machineLine, median, ratioLine, spread } from './support/figures.ts';
+import { GossipCluster } from './support/gossip-cluster.ts';
 
 const medianAtMost = 0.4;
 const lastAtMost = 0.6;

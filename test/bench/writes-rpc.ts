@@ -22,9 +22,9 @@ import { makeUuid } from '../../proto/text/uuid.ts';
 import { connectRpc, makeRpcHost } from '../../server/rpc/client.ts';
 import type { RpcConnection } from '../../server/rpc/connection.ts';
 import { tcp } from '../../server/rpc/tcp.ts';
-import { type ComparedServers, startEtcd, startRollcall } from './compared-servers.ts';
-import { machineLine, median, quantile } from './figures.ts';
-import { GrpcClient } from './grpc-client.ts';
+import { type ComparedServers, startEtcd, startRollcall } from './support/compared-servers.ts';
+import { machineLine, median, quantile } from './support/figures.ts';
+import { GrpcClient } from './support/grpc-client.ts';
 
 const atLeast = 5;
 const connectionCounts = [1, 4, 16];

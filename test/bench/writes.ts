@@ -18,9 +18,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ComparedServers, startEtcd, startRollcall } from './compared-servers.ts';
-import { machineLine, median } from './figures.ts';
-import { type LoadResult, runLoad } from './raw-client.ts';
+import { type ComparedServers, startEtcd, startRollcall } from './support/compared-servers.ts';
+import { machineLine, median } from './support/figures.ts';
+import { type LoadResult, runLoad } from './support/raw-client.ts';
 
 /** For each number of clients: the minimum ratio of write rates, and the maximum ratio of p99 latencies. */
 const targets = new Map([

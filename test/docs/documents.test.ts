@@ -10,7 +10,7 @@ import { formatProblem } from '../../agent/config/problems.ts';
 import { fileSchema } from '../../agent/config/schema.ts';
 import { allRoutes } from '../../agent/http/routes.ts';
 import { checkInput } from '../../proto/schema/definitions.ts';
-import { notifySchema } from '../../proto/schema/notify.ts';
+import { notifySchema } from '../../proto/schema/notify/settings.ts';
 import { Terminal } from '../agent/cli/harness.ts';
 import { blocksOf, codeSpansOf, documents, proseOf, read, root } from './documents.ts';
 import { sampleMetrics } from './reference/metrics.ts';

@@ -4,8 +4,8 @@ import { Problems } from '../../agent/config/problems.ts';
 import { parseConfigText } from '../../agent/config/sources/parse.ts';
 import { toPlain } from '../../agent/config/sources/source-tree.ts';
 import { validateSettings } from '../../agent/config/validate.ts';
-import { notificationPlaceholders } from '../../proto/schema/notify-placeholders.ts';
-import { receiverTypes } from '../../proto/schema/notify-receivers.ts';
+import { notificationPlaceholders } from '../../proto/schema/notify/placeholders.ts';
+import { receiverTypes } from '../../proto/schema/notify/receivers.ts';
 import { toJson } from '../../server/notify/receivers/common/notification-json.ts';
 import { firing } from '../server/notify/receivers/notifications.ts';
 

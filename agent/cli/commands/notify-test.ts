@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { Command, Option } from 'commander';
-import type { ReceiverConfig } from '../../../proto/schema/notify-receivers.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
 import { makeReceiver } from '../../../server/notify/receivers/index.ts';

@@ -1,6 +1,6 @@
 /** `rollcall reload`: reloads the configuration and prints what changed. */
 import { Command } from 'commander';
-import type { ConfigDifference } from '../../config/config-diff.ts';
+import type { ConfigDifference } from '../../config/reload/config-diff.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError, parseJson } from '../http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';

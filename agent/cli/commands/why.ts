@@ -3,7 +3,7 @@
 import { Command } from 'commander';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
-import type { ClusterStatus } from '../../http/cluster-status.ts';
+import type { ClusterStatus } from '../../http/ui/cluster-status.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { makeClient, readLocal, withExitErrors } from '../events/event-client.ts';
 import { type Api, HttpError } from '../http-api.ts';

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { ClusterStatus } from '../../http/cluster-status.ts';
+import type { ClusterStatus } from '../../http/ui/cluster-status.ts';
 import { type ApiCheck, byWorst } from '../commands/checks.ts';
 import type { ApiMember } from '../commands/members.ts';
 import { makeClient, withExitErrors } from '../events/event-client.ts';

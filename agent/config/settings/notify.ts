@@ -1,11 +1,11 @@
-/** `notify`: rules that involve several keys, and the configuration for the server. The schema is in `proto/schema/notify.ts`. */
+/** `notify`: rules that involve several keys, and the configuration for the server. The schema is in `proto/schema/notify/settings.ts`. */
 import {
   type NotifyConfig,
   type NotifySettings,
   notifyConfigOf,
   notifySchema,
   type RouteMatch,
-} from '../../../proto/schema/notify.ts';
+} from '../../../proto/schema/notify/settings.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';

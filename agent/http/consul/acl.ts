@@ -4,7 +4,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { TokenInput } from '../../../proto/schema/acl.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
-import { secretOf } from '../authorize.ts';
+import { secretOf } from '../access/authorize.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';

@@ -1,6 +1,6 @@
 /** `/v1/silences`: matching failures are not notified for some time. */
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { SilenceDraft, SilenceStatus } from '../../../proto/schema/silence.ts';
+import type { SilenceDraft, SilenceStatus } from '../../../proto/schema/notify/silence.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { parseBody } from '../body.ts';

@@ -1,5 +1,5 @@
 /** Adds and removes silences. Ended ones stay in the list until their place is needed. */
-import { type Silence, silencesMax } from '../../../proto/schema/silence.ts';
+import { type Silence, silencesMax } from '../../../proto/schema/notify/silence.ts';
 import type { Body, Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { reject } from '../outcome.ts';

@@ -1,5 +1,5 @@
 /** Keeps track of the open problems, and routes them to the incidents of each receiver. */
-import type { NotifyConfig } from '../../../proto/schema/notify.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import type { HealthView } from '../health-view.ts';
 import type { Alert } from '../notification.ts';
 import type { SavedIncident, SavedMember } from '../records.ts';

@@ -1,5 +1,5 @@
 /** A node or check in an incident, and when it may be notified. */
-import type { Severity } from '../../../proto/schema/notify.ts';
+import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Alert } from '../notification.ts';
 import type { Suppression } from '../suppression/suppression.ts';
 import type { Now } from './now.ts';

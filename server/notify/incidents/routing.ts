@@ -1,5 +1,10 @@
 /** Which receivers are notified of a problem, and how. */
-import type { NotifyConfig, RouteConfig, RouteMatch, Severity } from '../../../proto/schema/notify.ts';
+import type {
+  NotifyConfig,
+  RouteConfig,
+  RouteMatch,
+  Severity,
+} from '../../../proto/schema/notify/settings.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
 
 /** What routes can select of a node, or of a check. Texts are '' and lists empty where there is nothing. */

@@ -3,7 +3,7 @@
  * posted again every minute, also for some time after their end.
  */
 import { NetworkError } from '../../../proto/check-ports.ts';
-import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
+import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { alertsOf, type KnownAlert, type PostableAlert, withKnown } from './alertmanager-alert.ts';

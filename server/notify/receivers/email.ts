@@ -1,7 +1,7 @@
 /** Sends mail over SMTP. All mail about one incident is one thread. */
 import type { NodemailerError, SendMailOptions } from 'nodemailer';
 import { lazyImport } from '../../../proto/lazy-import.ts';
-import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
+import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { parseAddress } from '../../../proto/text/address.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { connectionReason } from './common/connection-reason.ts';

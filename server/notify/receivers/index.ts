@@ -1,6 +1,6 @@
 /** Creates receivers from the configuration. */
 import { messageOf } from '../../../proto/errors.ts';
-import type { ReceiverConfig, ReceiverType } from '../../../proto/schema/notify-receivers.ts';
+import type { ReceiverConfig, ReceiverType } from '../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Receiver } from '../notification.ts';
 import { alertmanager } from './alertmanager.ts';
 import { redact, secretsOf } from './common/redact.ts';

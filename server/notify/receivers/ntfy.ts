@@ -1,5 +1,5 @@
 /** Publishes to a topic of ntfy, as JSON, because its headers allow no line breaks. */
-import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
+import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';

@@ -1,5 +1,5 @@
 /** PagerDuty's Events API v2. Each incident is an alert with the same `dedup_key` from its start to its end. */
-import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
+import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import { toJson } from './common/notification-json.ts';

@@ -4,7 +4,7 @@ import type { SecureContext } from 'node:tls';
 import type { HttpClient } from '../../../proto/check-ports.ts';
 import type { Clock, Endpoint, Spawner } from '../../../proto/ports.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
-import type { ReceiverOf, ReceiverType } from '../../../proto/schema/notify-receivers.ts';
+import type { ReceiverOf, ReceiverType } from '../../../proto/schema/notify/receivers.ts';
 import type { Receiver } from '../notification.ts';
 
 export interface ReceiverPorts {

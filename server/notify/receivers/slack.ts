@@ -2,7 +2,7 @@
  * Incoming webhooks of Slack and of programs with the same format: Mattermost, Rocket.Chat, and Discord with `/slack` at the end of the
  * URL.
  */
-import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
+import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';

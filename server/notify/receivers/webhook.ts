@@ -3,7 +3,7 @@
  * most languages (https://www.standardwebhooks.com).
  */
 import { createHmac } from 'node:crypto';
-import type { ReceiverOf } from '../../../proto/schema/notify-receivers.ts';
+import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import { toJson } from './common/notification-json.ts';

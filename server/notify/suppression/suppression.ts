@@ -5,7 +5,7 @@
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { Silence } from '../../../proto/schema/silence.ts';
+import type { Silence } from '../../../proto/schema/notify/silence.ts';
 import type { State } from '../../fsm/state.ts';
 import type { Alert } from '../notification.ts';
 import { ackKey } from './acknowledgements.ts';

@@ -1,5 +1,5 @@
 /** Makes the notification that a receiver gets from a saved notice. All attempts, also those of another leader, get the same one. */
-import type { NotifyConfig } from '../../../proto/schema/notify.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Alert, Notification } from '../notification.ts';
 import { phaseOf } from '../receivers/common/phase.ts';
 import type { Notice } from '../records.ts';

@@ -1,5 +1,5 @@
 /** Title and text of notifications. `notify.templates` in the configuration replaces the defaults. */
-import { labelPrefix, type NotificationPlaceholder } from '../../../proto/schema/notify-placeholders.ts';
+import { labelPrefix, type NotificationPlaceholder } from '../../../proto/schema/notify/placeholders.ts';
 import { fillPlaceholders } from '../../../proto/text/placeholders.ts';
 import { type Content, durationOf, memberLines, summaryOf, timeOf } from './message-text.ts';
 

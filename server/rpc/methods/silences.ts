@@ -4,7 +4,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { TimeSlices } from '../../../proto/filter/time-slices.ts';
 import type { Clock } from '../../../proto/ports.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
-import { type SilenceMatch, silenceDraft } from '../../../proto/schema/silence.ts';
+import { type SilenceMatch, silenceDraft } from '../../../proto/schema/notify/silence.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
 import { isReservedCheck } from '../../fsm/reserved-rows.ts';
 import type { State } from '../../fsm/state.ts';

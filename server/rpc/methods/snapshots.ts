@@ -14,7 +14,7 @@ import {
   restoreId,
   someBytes,
 } from '../../../proto/schema/command.ts';
-import { silence } from '../../../proto/schema/silence.ts';
+import { silence } from '../../../proto/schema/notify/silence.ts';
 import { snapshotBytes } from '../../../proto/store/snapshot-file.ts';
 import type { StoredResult } from '../../fsm/idempotency.ts';
 import { encodeState, stateFormat } from '../../fsm/snapshot.ts';

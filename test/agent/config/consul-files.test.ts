@@ -2,9 +2,9 @@
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { allChecks } from '../../../agent/config/config-diff.ts';
 import { loadConfig } from '../../../agent/config/load.ts';
 import { formatProblem } from '../../../agent/config/problems.ts';
+import { allChecks } from '../../../agent/config/reload/config-diff.ts';
 
 const folder = fileURLToPath(new URL('../../fixtures/consul-files/', import.meta.url));
 const flags = { dev: true, node: 'n' };

@@ -7,10 +7,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { machineLine, median } from '../figures.ts';
-import { Program, until } from '../program.ts';
-import type { LoadResult } from '../raw-client.ts';
 import { nodeFlagsOfService } from '../service-flags.ts';
+import { machineLine, median } from '../support/figures.ts';
+import { Program, until } from '../support/program.ts';
+import type { LoadResult } from '../support/raw-client.ts';
 
 const rollcall = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
 const consul = process.env.CONSUL ?? 'consul';

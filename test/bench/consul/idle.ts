@@ -5,7 +5,7 @@
  *     npm run build && node dist/test/bench/consul/idle.js [additional client agents = 3] [seconds = 60]
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { childrenCpuMs, cpuMs, rssMiB } from '../figures.ts';
+import { childrenCpuMs, cpuMs, rssMiB } from '../support/figures.ts';
 import { alternate, printRatio, withClusters } from './cluster.ts';
 
 const [agents = 3, seconds = 60] = process.argv.slice(2).map(Number);

@@ -8,8 +8,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { until } from '../program.ts';
-import { runLoad } from '../raw-client.ts';
+import { until } from '../support/program.ts';
+import { runLoad } from '../support/raw-client.ts';
 import {
   type Agent,
   alternate,

@@ -3,7 +3,7 @@
  *
  *     npm run build && node dist/test/bench/consul/writes.js [rounds = 5] [seconds = 3]
  */
-import { runLoad } from '../raw-client.ts';
+import { runLoad } from '../support/raw-client.ts';
 import { alternate, type Cluster, host, printLoad, withClusters } from './cluster.ts';
 
 const [rounds = 5, seconds = 3] = process.argv.slice(2).map(Number);

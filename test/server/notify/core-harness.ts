@@ -1,7 +1,7 @@
 /** The core with a real state machine, in virtual time and without servers: the harness writes its records and answers as the receivers. */
 import { encode } from '../../../proto/codec.ts';
-import type { NotifySettings } from '../../../proto/schema/notify.ts';
-import { notifyConfigOf } from '../../../proto/schema/notify.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { commandBytesMax } from '../../../server/consensus/proposal-queue.ts';
 import { NotifyCore } from '../../../server/notify/core.ts';
 import { healthView } from '../../../server/notify/health-view.ts';

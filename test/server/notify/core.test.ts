@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { NotifySettings } from '../../../proto/schema/notify.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { setCheck, silenceNodes } from './commands.ts';
 import { CoreHarness } from './core-harness.ts';
 import { webhook } from './receivers.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { NotifySettings } from '../../../proto/schema/notify.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { restoreSnapshot, saveSnapshot } from '../snapshots.ts';
 import { setCheck } from './commands.ts';

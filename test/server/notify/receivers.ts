@@ -1,5 +1,9 @@
 /** Receivers for tests: they keep what they are sent, and fail when the test wants it. */
-import { type NotifyConfig, type NotifySettings, notifyConfigOf } from '../../../proto/schema/notify.ts';
+import {
+  type NotifyConfig,
+  type NotifySettings,
+  notifyConfigOf,
+} from '../../../proto/schema/notify/settings.ts';
 import type { DeliveryResult, Notification, Receiver } from '../../../server/notify/notification.ts';
 import type { NotifyPorts } from '../../../server/notify/notify-task.ts';
 

@@ -3,7 +3,7 @@
  * the quorum is lost and snapshots are restored. After each round, all receivers must be up to date.
  */
 import { isExpected } from '../../../proto/errors.ts';
-import { type NotifySettings, notifyConfigOf } from '../../../proto/schema/notify.ts';
+import { type NotifySettings, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { TestCluster, type TestServer, until } from '../../server/cluster.ts';
 import { webhook } from '../../server/notify/receivers.ts';
 import { restoreSnapshot, saveSnapshot } from '../../server/snapshots.ts';

@@ -11,8 +11,8 @@ import type { SimHost } from '../machine/host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import type { ClientHistory, PendingOperation } from './client-history.ts';
-import { PeerRpc } from './peer-rpc.ts';
-import type { RpcNetwork } from './rpc-network.ts';
+import { PeerRpc } from './network/peer-rpc.ts';
+import type { RpcNetwork } from './network/rpc-network.ts';
 import { rpcPort } from './server.ts';
 
 export interface ClientPorts {

@@ -24,9 +24,9 @@ import { SimAgent } from './agent.ts';
 import { SimClient } from './client.ts';
 import { ClientHistory } from './client-history.ts';
 import type { Configuration } from './configuration.ts';
-import { FakeGossip } from './fake-gossip.ts';
-import { PeerRpc } from './peer-rpc.ts';
-import { RpcNetwork } from './rpc-network.ts';
+import { FakeGossip } from './network/fake-gossip.ts';
+import { PeerRpc } from './network/peer-rpc.ts';
+import { RpcNetwork } from './network/rpc-network.ts';
 import { isDiskFault, rpcPort, type ServerWatch, SimServer } from './server.ts';
 
 export class ServerCluster {

@@ -8,8 +8,8 @@ import type { Violation } from '../checkers/violations.ts';
 import { ServerCluster } from './cluster.ts';
 import { type Configuration, randomConfiguration, type ServerRunOptions } from './configuration.ts';
 import { hasConverged, notConverged } from './convergence.ts';
-import { Faults } from './faults.ts';
-import { disturbIdleCluster } from './idle-disturbances.ts';
+import { Faults } from './faults/faults.ts';
+import { disturbIdleCluster } from './faults/idle-disturbances.ts';
 import type { SimServer } from './server.ts';
 
 export type { ServerRunOptions } from './configuration.ts';

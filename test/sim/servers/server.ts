@@ -18,9 +18,9 @@ import {
 import type { SimHost } from '../machine/host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import type { SeededRandom } from '../machine/random.ts';
-import type { FakeGossip, FakeGossipView, FakeMember } from './fake-gossip.ts';
-import { PeerRpc } from './peer-rpc.ts';
-import type { RpcClient, RpcNetwork } from './rpc-network.ts';
+import type { FakeGossip, FakeGossipView, FakeMember } from './network/fake-gossip.ts';
+import { PeerRpc } from './network/peer-rpc.ts';
+import type { RpcClient, RpcNetwork } from './network/rpc-network.ts';
 
 export const rpcPort = 8300;
 

@@ -3,7 +3,7 @@ import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { loadConfig } from '../../../agent/config/load.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { notifyConfigOf } from '../../../proto/schema/notify.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { NotificationsChecker } from '../checkers/notifications.ts';
 import { ReferenceLog } from '../checkers/reference-log.ts';
 import { SubscriberChecker } from '../checkers/subscriber.ts';

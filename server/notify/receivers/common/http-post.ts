@@ -1,6 +1,6 @@
 /** Sends notifications by HTTP. */
 import { NetworkError } from '../../../../proto/check-ports.ts';
-import type { ReceiverConfig } from '../../../../proto/schema/notify-receivers.ts';
+import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import type { ReceiverPorts } from '../ports.ts';
 import { connectionReason } from './connection-reason.ts';

@@ -1,5 +1,5 @@
 /** Removes secrets of the configuration from answers: some servers repeat the path of a request, which is often a token. */
-import type { ReceiverConfig } from '../../../../proto/schema/notify-receivers.ts';
+import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 
 /** Shorter parts also occur in normal words. */
 const secretCharsMin = 6;

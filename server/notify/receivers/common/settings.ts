@@ -1,6 +1,6 @@
 /** Settings that several types of receivers have, converted from the text in the configuration. */
 import type { TlsSettings } from '../../../../proto/schema/definitions.ts';
-import type { ReceiverConfig } from '../../../../proto/schema/notify-receivers.ts';
+import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import { parseDuration } from '../../../../proto/text/duration.ts';
 
 const timeoutDefault = '10s';

@@ -5,7 +5,7 @@ import { Api } from '../../../../agent/cli/http-api.ts';
 import { widthOf } from '../../../../agent/cli/output/width.ts';
 import { ClusterData } from '../../../../agent/cli/top/cluster-data.ts';
 import { TopView } from '../../../../agent/cli/top/view.ts';
-import type { ClusterStatus } from '../../../../agent/http/cluster-status.ts';
+import type { ClusterStatus } from '../../../../agent/http/ui/cluster-status.ts';
 
 function top(Output = '') {
   const data = new ClusterData(new Api('127.0.0.1'), 2_000);

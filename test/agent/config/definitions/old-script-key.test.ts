@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { allChecks } from '../../../../agent/config/config-diff.ts';
 import { loadConfig } from '../../../../agent/config/load.ts';
 import { formatProblem } from '../../../../agent/config/problems.ts';
+import { allChecks } from '../../../../agent/config/reload/config-diff.ts';
 
 async function load(text: string) {
   const folder = mkdtempSync(join(tmpdir(), 'script-key-'));

@@ -1,6 +1,6 @@
 /** Notifications for tests of receivers. */
 import { hostReceiverPorts } from '../../../../agent/cli/daemon/receiver-ports.ts';
-import type { ReceiverConfig } from '../../../../proto/schema/notify-receivers.ts';
+import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import type { Alert, DeliveryResult, Notification } from '../../../../server/notify/notification.ts';
 import { makeReceiver } from '../../../../server/notify/receivers/index.ts';
 

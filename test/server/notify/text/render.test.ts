@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { notifyConfigOf } from '../../../../proto/schema/notify.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import { isSigned } from '../../../../server/notify/suppression/acknowledgements.ts';
 import { notificationOf } from '../../../../server/notify/text/render.ts';
 import { CoreHarness } from '../core-harness.ts';

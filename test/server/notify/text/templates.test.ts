@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findTemplateError } from '../../../../proto/schema/notify-placeholders.ts';
+import { findTemplateError } from '../../../../proto/schema/notify/placeholders.ts';
 import type { Alert } from '../../../../server/notify/notification.ts';
 import { type Content, renderText, renderTitle } from '../../../../server/notify/text/templates.ts';
 

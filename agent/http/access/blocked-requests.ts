@@ -1,0 +1,73 @@
+/**
+ * Limits for API clients, with Consul's configuration keys and responses: `http_config.block_endpoints`,
+ * `http_config.allow_write_http_from` and `limits.http_max_conns_per_client`. Also protects browsers against pages of other sites.
+ */
+import type { IncomingMessage, Server } from 'node:http';
+import { BlockList, isIPv6, type Socket } from 'node:net';
+import type { AgentConfig } from '../../config/agent-config.ts';
+
+export type AccessRules = Pick<
+  AgentConfig,
+  'blockedEndpoints' | 'writeNetworks' | 'httpConnectionsPerClientMax'
+>;
+
+export const readMethods = new Set(['GET', 'HEAD', 'OPTIONS']);
+
+/** Returns why the client may not send this request, or null if it may. `path` is decoded. */
+export function deniedReason(request: IncomingMessage, path: string, rules: AccessRules): string | null {
+  if (rules.blockedEndpoints.some((blocked) => path.startsWith(blocked))) {
+    return 'Endpoint is blocked by agent configuration';
+  }
+  if (request.method === 'POST' && isFromOtherSite(request)) {
+    return 'Requests that change something are not accepted from pages of other sites';
+  }
+  if (rules.writeNetworks.length === 0 || readMethods.has(request.method ?? '')) return null;
+  return isWithin(rules.writeNetworks, request.socket.remoteAddress) ? null : 'Access is restricted';
+}
+
+/**
+ * A page of any site can make the browser of an operator send a `POST`. For `PUT` and `DELETE`, browsers first ask whether the site may do
+ * that, and by default no site may. Other clients than browsers send none of these headers.
+ */
+function isFromOtherSite({ headers }: IncomingMessage): boolean {
+  const site = headers['sec-fetch-site'];
+  if (site !== undefined) return site !== 'same-origin' && site !== 'none';
+  // Without TLS, browsers send only the origin.
+  const { origin } = headers;
+  if (origin === undefined) return false;
+  const host = origin.replace(/^https?:\/\//, '');
+  return host !== headers.host && host !== headers['x-forwarded-host'];
+}
+
+/** `address` is undefined when the client has disconnected. */
+function isWithin(networks: readonly string[], address: string | undefined): boolean {
+  if (address === undefined) return false;
+  const list = new BlockList();
+  for (const network of networks) {
+    const [host = '', bits = ''] = network.split('/');
+    list.addSubnet(host, Number(bits), isIPv6(host) ? 'ipv6' : 'ipv4');
+  }
+  return list.check(address, isIPv6(address) ? 'ipv6' : 'ipv4');
+}
+
+const tooManyConnections =
+  'HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nYour IP is issuing too many concurrent connections, please rate limit your calls\n';
+
+/** Closes new connections from an address that has reached the limit. */
+export function limitConnections(server: Server, rules: () => AccessRules): void {
+  const counts = new Map<string, number>();
+  server.prependListener('connection', (socket: Socket) => {
+    const address = socket.remoteAddress ?? '';
+    const count = (counts.get(address) ?? 0) + 1;
+    counts.set(address, count);
+    socket.once('close', () => {
+      const remaining = (counts.get(address) ?? 1) - 1;
+      if (remaining > 0) counts.set(address, remaining);
+      else counts.delete(address);
+    });
+    const { httpConnectionsPerClientMax: max } = rules();
+    if (max === 0 || count <= max) return;
+    socket.write(tooManyConnections);
+    socket.destroySoon();
+  });
+}

@@ -1,0 +1,71 @@
+/**
+ * `/v1/status/cluster`: whether the servers can write, as this agent sees it. It always responds, also without servers, and with less
+ * than 2 KB, so that a page can ask every few seconds.
+ */
+import { isExpected, messageOf } from '../../../proto/errors.ts';
+import type { ServerStatus } from '../../../proto/rpc.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
+import type { Member } from '../../gossip/membership.ts';
+import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
+import { json } from '../response.ts';
+import type { RouteContext, Routes } from '../route.ts';
+
+/** The page must learn soon that no server responds. */
+const timeoutMs = 3_000;
+
+export const clusterStatusRoutes = {
+  'GET /v1/status/cluster': {
+    access: 'anyone',
+    handler: async (_request, context) => json(await clusterStatus(context)),
+  },
+} satisfies Routes;
+
+export type ClusterStatus = Awaited<ReturnType<typeof clusterStatus>>;
+
+async function clusterStatus(context: RouteContext) {
+  const { clock, facts, membership, rpc } = context;
+  const answer = await rpc.call('status', {}, { timeoutMs }).catch((error: unknown) => {
+    if (isExpected(error)) return messageOf(error);
+    throw error;
+  });
+  const status = typeof answer === 'string' ? null : answer;
+  const servers = membership.members().flatMap((member) => serverOf(member, status));
+  return {
+    Time: new Date(clock.wallMs()).toISOString(),
+    Agent: facts.node,
+    Datacenter: facts.datacenter,
+    Version: facts.version,
+    /** Why no server responds; '' if one does. */
+    Error: typeof answer === 'string' ? answer : '',
+    /** Name of the server that answers this agent; '' if the agent is a server itself, or if none responds. */
+    ConnectedTo: context.poolStatus()?.used?.name ?? '',
+    /** '' while nothing can be written. */
+    Leader: status?.leaderName ?? '',
+    Term: status?.term ?? 0,
+    LastOffset: status?.lastOffset ?? 0,
+    Log: status?.logId ?? '',
+    /** The voters; without a response of a server, all servers that gossip knows. */
+    Servers: servers,
+  };
+}
+
+function serverOf(member: Member, status: ServerStatus | null) {
+  const tag = serverAddressFromTags(member);
+  if (tag === null) return [];
+  const address = formatAddress(tag.rpc);
+  if (status === null ? member.state === 'left' : !status.peers.includes(address)) return [];
+  const port = member.tags.rc_http;
+  return [
+    {
+      Name: member.name,
+      Address: address,
+      State: member.state,
+      Since: new Date(member.sinceMs).toISOString(),
+      /** Address of its web page; '' if it accepts no connections from other hosts. */
+      Page:
+        port === undefined
+          ? ''
+          : `http://${formatAddress({ host: member.address.host, port: Number(port) })}/ui`,
+    },
+  ];
+}

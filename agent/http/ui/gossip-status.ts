@@ -1,0 +1,47 @@
+/**
+ * `/v1/status/gossip`: the members as this agent sees them, with suspects and estimated round-trip times. First those that are not alive,
+ * then the slowest, at most 200.
+ */
+
+import type { Access } from '../../../proto/acl/access.ts';
+import { estimate } from '../../gossip/serf/coordinate-distance.ts';
+import { json } from '../response.ts';
+import type { RouteContext, Routes } from '../route.ts';
+
+const membersMax = 200;
+
+export const gossipStatusRoutes = {
+  'GET /v1/status/gossip': {
+    access: { filtered: ['node:read'] },
+    handler: async ({ access }, context) => json(await gossipStatus(access, context)),
+  },
+} satisfies Routes;
+
+async function gossipStatus(access: Access, { facts, membership }: RouteContext) {
+  const coordinates = await membership.coordinates();
+  const stats = await membership.stats();
+  const own = coordinates.get(facts.node);
+  const readable = membership.members().filter(({ name }) => access.allows('node:read', name));
+  const members = readable.map(({ name, state, sinceMs }) => {
+    const coordinate = coordinates.get(name);
+    const isKnown = own !== undefined && coordinate !== undefined && name !== facts.node;
+    return { name, state, sinceMs, rttMs: isKnown ? estimate(own, coordinate) * 1_000 : null };
+  });
+  const counts: Record<string, number> = {};
+  for (const { state } of members) counts[state] = (counts[state] ?? 0) + 1;
+  const isBad = ({ state }: (typeof members)[number]) => Number(state === 'suspect' || state === 'failed');
+  const sorted = members.sort((a, b) => isBad(b) - isBad(a) || (b.rttMs ?? 0) - (a.rttMs ?? 0));
+  return {
+    Agent: access.allows('node:read', facts.node) ? facts.node : '',
+    Counts: counts,
+    /** memberlist's health score of this agent: 0 is healthy. With a higher one, it waits longer before it suspects others. */
+    HealthScore: stats.health_score ?? 0,
+    Members: sorted.slice(0, membersMax).map(({ name, state, sinceMs, rttMs }) => ({
+      Name: name,
+      State: state,
+      Since: new Date(sinceMs).toISOString(),
+      /** Estimated from network coordinates; null for members that this agent has not probed yet. */
+      RttMs: rttMs === null ? null : Number(rttMs.toFixed(2)),
+    })),
+  };
+}

@@ -1,0 +1,189 @@
+/**
+ * Receivers of notifications (`notify.receivers` in configuration files), one schema per type. The files in
+ * `server/notify/receivers/` send to them. Parsing changes no value: durations stay text.
+ */
+import { z } from 'zod';
+import { parseAddress } from '../../text/address.ts';
+import { parseDuration } from '../../text/duration.ts';
+import { tlsKeys } from '../definitions/fields.ts';
+
+/** The value may be a secret, so that no message quotes it. */
+function text(isValid: (value: string) => boolean, message: string) {
+  return z.string(message).refine(isValid, message);
+}
+
+function isHttpUrl(value: string): boolean {
+  return /^https?:\/\//i.test(value) && URL.canParse(value);
+}
+
+const url = text(isHttpUrl, 'must be a URL that starts with https:// or http://');
+const filled = text((value) => value.trim() !== '', 'must not be empty');
+
+const timeoutMsMin = 100;
+const timeout = text((value) => {
+  const parsed = parseDuration(value);
+  return parsed.ok && parsed.ms >= timeoutMsMin;
+}, 'must be a duration of at least 100ms, such as "10s"');
+
+const headers = z.record(
+  z.string().regex(/^[A-Za-z0-9!#$%&'*+.^_`|~-]+$/, 'is not a valid header name'),
+  text(
+    (value) => /^[\t\x20-\x7e\x80-\xff]*$/.test(value),
+    'contains a character that is not allowed in a header',
+  ),
+);
+
+/** As the libraries of Standard Webhooks expect it. */
+function isSigningSecret(value: string): boolean {
+  const encoded = value.replace(/^whsec_/, '');
+  const { length } = Buffer.from(encoded, 'base64');
+  return /^[A-Za-z0-9+/]+=*$/.test(encoded) && length >= 24 && length <= 64;
+}
+
+const mailAddress = text(
+  (value) => /^(?:[^<>\r\n]*<[^\s<>@]+@[^\s<>@]+>|[^\s<>@,;]+@[^\s<>@,;]+)$/.test(value.trim()),
+  'must be an address such as oncall@example.com or "On call <oncall@example.com>"',
+);
+
+const smtpServer = text((value) => {
+  try {
+    parseAddress(value, 1);
+    return true;
+  } catch {
+    return false;
+  }
+}, 'must be HOST:PORT, such as smtp.example.com:587');
+
+/** Keys of every receiver. */
+const common = {
+  name: z
+    .string('must be a name in quotes')
+    .regex(/^[A-Za-z0-9_-]{1,64}$/, 'must have 1 to 64 of A-Z a-z 0-9 _ -')
+    .describe('Name that routes use.'),
+  timeout: timeout.optional().describe('Time for one attempt. Default: 10s.'),
+};
+
+/** Keys of receivers that get HTTP requests. */
+const http = {
+  ...common,
+  ...tlsKeys,
+  headers: headers.optional().describe('Headers to add, such as Authorization.'),
+};
+
+const webhook = z.strictObject({
+  ...http,
+  type: z.literal('webhook'),
+  url: url.describe('Gets a POST request with JSON.'),
+  secret: text(isSigningSecret, 'must be 24 to 64 bytes in base64 (`openssl rand -base64 32` makes them)')
+    .optional()
+    .describe('Signs each request as in the Standard Webhooks specification.'),
+});
+
+const alertmanager = z.strictObject({
+  ...http,
+  type: z.literal('alertmanager'),
+  urls: z
+    .array(
+      text(
+        (value) => isHttpUrl(value) && !/\/api\/v\d/.test(value),
+        'must be the base URL, such as http://alertmanager-1:9093',
+      ),
+      'must be a list of URLs',
+    )
+    .min(1, 'must name at least one URL')
+    .describe('Base URL of every Alertmanager of the cluster: they do not share alerts.'),
+  labels: z
+    .record(
+      z.string().regex(/^[a-zA-Z_][a-zA-Z0-9_]*$/, 'a label name has only letters, digits and _'),
+      z.string(),
+    )
+    .optional()
+    .describe('Labels to add to every alert.'),
+});
+
+const slack = z.strictObject({
+  ...http,
+  type: z.literal('slack'),
+  url: url.describe(
+    'Incoming webhook of Slack, Mattermost or Rocket.Chat, or of Discord with /slack at its end.',
+  ),
+  channel: filled.optional().describe('Other channel than that of the webhook. New Slack apps ignore it.'),
+  username: filled.optional().describe('Name of the sender. New Slack apps ignore it.'),
+});
+
+const email = z
+  .strictObject({
+    ...common,
+    ...tlsKeys,
+    type: z.literal('email'),
+    server: smtpServer.describe('SMTP server, HOST:PORT. Default port: 587.'),
+    from: mailAddress.describe('Address of the sender.'),
+    to: z
+      .array(mailAddress, 'must be a list of addresses')
+      .min(1, 'must name at least one address')
+      .describe('Addresses of the recipients.'),
+    username: filled.optional().describe('User name for the SMTP server.'),
+    password: filled.optional().describe('Password for the SMTP server.'),
+    tls: z
+      .enum(['starttls', 'implicit', 'optional', 'off'])
+      .optional()
+      .describe(
+        'starttls: required. implicit: TLS from the start. optional: STARTTLS if the server offers it. Default: implicit for port 465, optional for port 25 without a password, else starttls.',
+      ),
+  })
+  .superRefine((value, context) => {
+    if ((value.username === undefined) === (value.password === undefined)) return;
+    const missing = value.username === undefined ? 'username' : 'password';
+    context.addIssue({
+      code: 'custom',
+      message: `needs ${missing} as well`,
+      path: [missing === 'username' ? 'password' : 'username'],
+    });
+  });
+
+const pagerduty = z.strictObject({
+  ...http,
+  type: z.literal('pagerduty'),
+  routing_key: text(
+    (value) => /^[A-Za-z0-9]{32}$/.test(value),
+    'must be the 32 characters of an Events API v2 integration',
+  ).describe('Integration key of an "Events API v2" integration.'),
+  url: url.optional().describe('Default: https://events.pagerduty.com/v2/enqueue'),
+});
+
+const ntfy = z.strictObject({
+  ...http,
+  type: z.literal('ntfy'),
+  url: text(
+    (value) => isHttpUrl(value) && /^\/(?:.*\/)?[-_A-Za-z0-9]{1,64}$/.test(new URL(value).pathname),
+    'must be the URL of a topic, such as https://ntfy.sh/my-topic',
+  ).describe('URL of the topic.'),
+  token: filled.optional().describe('Access token.'),
+});
+
+const exec = z.strictObject({
+  ...common,
+  type: z.literal('exec'),
+  args: z
+    .array(z.string(), 'must be a list: the program and its arguments')
+    .min(1, 'must name a program')
+    .describe('Program and arguments. It gets the notification as JSON on standard input.'),
+  env: z
+    .record(z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'is not a valid name of a variable'), z.string())
+    .optional()
+    .describe('Environment variables to set.'),
+});
+
+const types = [webhook, alertmanager, slack, email, pagerduty, ntfy, exec] as const;
+
+export const receiverTypes = types.map((type) => type.shape.type.value);
+
+export const receiverConfig = z.discriminatedUnion('type', types, {
+  error: (issue) =>
+    issue.code === 'invalid_union' ? `must be one of ${receiverTypes.join(', ')}` : undefined,
+});
+
+/** A valid receiver as in the file, with references to secrets resolved. */
+export type ReceiverConfig = z.output<typeof receiverConfig>;
+export type ReceiverType = ReceiverConfig['type'];
+export type ReceiverOf<Type extends ReceiverType> = Extract<ReceiverConfig, { type: Type }>;

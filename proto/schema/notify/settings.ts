@@ -1,0 +1,238 @@
+/** `notify` in the configuration of servers: routes, texts and the outage guard. The receivers have their own schema in `notify-receivers.ts`. */
+import { z } from 'zod';
+import { parseDuration } from '../../text/duration.ts';
+import { findTemplateError } from './placeholders.ts';
+import { type ReceiverConfig, receiverConfig } from './receivers.ts';
+
+export type { ReceiverConfig } from './receivers.ts';
+
+export type Severity = 'critical' | 'warning';
+
+/** What a route selects. A text may have `*` for any characters; of a list, one must match. */
+export interface RouteMatch {
+  readonly node?: readonly string[];
+  /** Id or name of a service. */
+  readonly service?: readonly string[];
+  /** Id or name of a check. */
+  readonly check?: readonly string[];
+  readonly tag?: readonly string[];
+  readonly severity?: readonly string[];
+  readonly datacenter?: readonly string[];
+  readonly labels?: Readonly<Record<string, readonly string[]>>;
+  readonly meta?: Readonly<Record<string, readonly string[]>>;
+}
+
+export interface RouteConfig {
+  readonly receivers: readonly string[];
+  readonly match: RouteMatch;
+  readonly delayMs: number;
+  /** Names of fields and labels; null: one incident for each node and check. */
+  readonly group: readonly string[] | null;
+  readonly groupWaitMs: number;
+  readonly groupIntervalMs: number;
+  /** Null: never. */
+  readonly repeatMs: number | null;
+  readonly resolved: boolean;
+  /** False: every change of a flapping check is notified. */
+  readonly flapping: boolean;
+  /** Receivers that are notified if the problem is not acknowledged after this time. */
+  readonly escalation: { readonly afterMs: number; readonly receivers: readonly string[] } | null;
+}
+
+export interface NotifyConfig {
+  /** Address of the web page, without a slash at the end; '' if there is none. */
+  readonly pageUrl: string;
+  readonly receivers: readonly ReceiverConfig[];
+  /** Without routes in the configuration: one that sends everything critical to all receivers. */
+  readonly routes: readonly RouteConfig[];
+  readonly templates: { readonly title?: string; readonly text?: string };
+  readonly outage: OutageConfig;
+  readonly heartbeat: { readonly url: string; readonly intervalMs: number } | null;
+  /** Receivers that the servers notify directly when they have lost their quorum. */
+  readonly onQuorumLoss: readonly string[];
+}
+
+/** So many failures at once are one outage. */
+export interface OutageConfig {
+  /** Share of the nodes of a datacenter or of the checks with a tag, 0 to 1. */
+  readonly share: number;
+  /** Fewer failures are never an outage. */
+  readonly min: number;
+  readonly withinMs: number;
+}
+
+function duration(minMs: number, min: string) {
+  return z.string('must be a duration such as "30s", "5m" or "1h30m"').superRefine((text, context) => {
+    const parsed = parseDuration(text);
+    const add = (message: string) => context.addIssue({ code: 'custom', message });
+    if (!parsed.ok) add(`must be a duration such as "30s", "5m" or "1h30m", not "${text}"`);
+    else if (parsed.ms < minMs) add(`must be at least ${min}`);
+  });
+}
+
+const texts = z.union(
+  [z.string().min(1), z.array(z.string().min(1)).min(1)],
+  'must be a text or a list of texts',
+);
+const httpUrl = z.url({ protocol: /^https?$/, error: 'must be a URL such as https://rollcall.example.com' });
+const severity = z.enum(['critical', 'warning']);
+
+const match = z
+  .strictObject({
+    node: texts.describe('Name of the node. `*` stands for any characters.'),
+    service: texts.describe('Name or id of the service.'),
+    check: texts.describe('Name or id of the check.'),
+    tag: texts.describe('Tag of the service.'),
+    severity: z
+      .union([severity, z.array(severity).min(1)], 'must be critical or warning, or a list of both')
+      .describe('critical (also failed nodes and checks without a new result) or warning.'),
+    datacenter: texts.describe('Datacenter of the node.'),
+    labels: z.record(z.string(), texts).describe('Labels of the check.'),
+    meta: z.record(z.string(), texts).describe('Metadata of the service or of the node.'),
+  })
+  .partial();
+
+const route = z.strictObject({
+  receiver: texts.describe('Name of a receiver, or a list of names.'),
+  match: match.optional().describe('What this route selects; default: everything.'),
+  delay: duration(0, '0s').optional().describe('Notify only problems that last this long. Default: 0s.'),
+  group: z
+    .union([z.string().min(1), z.array(z.string().min(1))], 'must be a text or a list of texts')
+    .optional()
+    .describe(
+      'One notification for all problems that have the same values of these fields (node, service, check, severity, datacenter) and labels.',
+    ),
+  group_wait: duration(0, '0s')
+    .optional()
+    .describe('How long the first notification of a group waits for more problems. Default: 5s.'),
+  group_interval: duration(1_000, '1s')
+    .optional()
+    .describe('Minimum time between notifications about changes in a group. Default: 1m.'),
+  repeat: duration(60_000, '1m')
+    .optional()
+    .describe(
+      'Repeat the notification at this interval until the problem ends or is acknowledged. Default: never.',
+    ),
+  resolved: z.boolean().optional().describe('Also notify the end of the problem. Default: true.'),
+  flapping: z
+    .boolean()
+    .optional()
+    .describe('Send one notification while a check is flapping, instead of one per change. Default: true.'),
+  escalate_after: duration(1_000, '1s')
+    .optional()
+    .describe('If the problem is not acknowledged after this time, escalate_to is notified.'),
+  escalate_to: texts.optional().describe('Name of a receiver, or a list of names.'),
+});
+
+const template = z
+  .string()
+  .min(1)
+  .superRefine((text, context) => {
+    const message = findTemplateError(text);
+    if (message !== null) context.addIssue({ code: 'custom', message });
+  });
+
+const share = z
+  .string('must be a share such as 30%')
+  .regex(/^([1-9]\d?|100)%$/, 'must be a share such as 30%');
+
+export const notifySchema = z
+  .strictObject({
+    page_url: httpUrl.describe('Address of the web page, for links in notifications.'),
+    receivers: z.array(receiverConfig).describe('Destinations of notifications.'),
+    routes: z
+      .array(route)
+      .describe(
+        'Which receivers get which problems. Each receiver gets a problem by the first route that names it. Default: everything critical to all receivers.',
+      ),
+    templates: z
+      .strictObject({
+        title: template.describe('First line of a notification.'),
+        text: template.describe('Text of a notification.'),
+      })
+      .partial()
+      .describe('Text of notifications.'),
+    outage: z
+      .strictObject({
+        share: share.describe(
+          'Share of the nodes of a datacenter, or of the checks with a tag. Default: 30%.',
+        ),
+        min: z.number().int().min(2).describe('Fewer failures are never an outage. Default: 5.'),
+        within: duration(1_000, '1s').describe('Default: 1m.'),
+      })
+      .partial()
+      .describe('When many failures are notified as one outage.'),
+    heartbeat: z
+      .strictObject({
+        url: httpUrl.describe('Receives a GET request while the servers work.'),
+        interval: duration(1_000, '1s').optional().describe('Default: 1m.'),
+      })
+      .describe('A service outside that raises an alarm when the heartbeat ends.'),
+    on_quorum_loss: texts.describe('Receivers that are notified when the servers have lost their quorum.'),
+  })
+  .partial();
+export type NotifySettings = z.infer<typeof notifySchema>;
+type Route = z.infer<typeof route>;
+
+/** The settings are valid. */
+export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
+  const { receivers = [], outage = {}, heartbeat } = settings;
+  const all = receivers.map(({ name }) => name);
+  return {
+    pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),
+    receivers,
+    routes: (settings.routes ?? [{ receiver: all, match: { severity: 'critical' as const } }]).map(routeOf),
+    templates: definedOnly(settings.templates ?? {}),
+    outage: {
+      share: Number.parseInt(outage.share ?? '30%', 10) / 100,
+      min: outage.min ?? 5,
+      withinMs: ms(outage.within ?? '1m'),
+    },
+    heartbeat:
+      heartbeat === undefined ? null : { url: heartbeat.url, intervalMs: ms(heartbeat.interval ?? '1m') },
+    onQuorumLoss: listOf(settings.on_quorum_loss ?? []),
+  };
+}
+
+function routeOf(given: Route): RouteConfig {
+  const { match: { labels, meta, ...fields } = {}, escalate_after: after, escalate_to: to } = given;
+  const { group } = given;
+  return {
+    receivers: listOf(given.receiver),
+    match: {
+      ...(mapValues(fields) as Omit<RouteMatch, 'labels' | 'meta'>),
+      ...(labels !== undefined && { labels: mapValues(labels) }),
+      ...(meta !== undefined && { meta: mapValues(meta) }),
+    },
+    delayMs: ms(given.delay ?? '0s'),
+    group: group === undefined ? null : listOf(group),
+    groupWaitMs: group === undefined ? 0 : ms(given.group_wait ?? '5s'),
+    groupIntervalMs: group === undefined ? 0 : ms(given.group_interval ?? '1m'),
+    repeatMs: given.repeat === undefined ? null : ms(given.repeat),
+    resolved: given.resolved ?? true,
+    flapping: given.flapping ?? true,
+    escalation:
+      after === undefined || to === undefined ? null : { afterMs: ms(after), receivers: listOf(to) },
+  };
+}
+
+function listOf<T extends string>(value: T | readonly T[]): readonly T[] {
+  return typeof value === 'string' ? [value] : value;
+}
+
+function mapValues(values: Readonly<Record<string, string | readonly string[] | undefined>>) {
+  const pairs = Object.entries(values).flatMap(([key, value]) =>
+    value === undefined ? [] : [[key, listOf(value)] as const],
+  );
+  return Object.fromEntries(pairs);
+}
+
+function definedOnly(values: NonNullable<NotifySettings['templates']>): NotifyConfig['templates'] {
+  const { title, text } = values;
+  return { ...(title !== undefined && { title }), ...(text !== undefined && { text }) };
+}
+
+function ms(text: string): number {
+  const parsed = parseDuration(text);
+  return parsed.ok ? parsed.ms : 0;
+}

@@ -1,0 +1,143 @@
+/**
+ * The agents of `transitions.ts`, all in one process. Each has the real journal, state, anti-entropy, server pool and RPC. Their
+ * disks are in memory, because the benchmark measures the path from the journal to the subscribers.
+ */
+
+import { hostClock } from '../../../agent/host/clock.ts';
+import { MemoryDisk } from '../../../agent/host/memory-disk.ts';
+import { hostRandom } from '../../../agent/host/random.ts';
+import { LocalState } from '../../../agent/local/local-state.ts';
+import { ServerPool } from '../../../agent/server-client/server-pool.ts';
+import { AntiEntropy } from '../../../agent/sync/anti-entropy.ts';
+import { Journal } from '../../../agent/sync/journal.ts';
+import type { Endpoint } from '../../../proto/ports.ts';
+import type { OwnCheck } from '../../../proto/schema/catalog.ts';
+import { makeUuid } from '../../../proto/text/uuid.ts';
+import { connectRpc, makeRpcHost } from '../../../server/rpc/client.ts';
+import { tcp } from '../../../server/rpc/tcp.ts';
+import { silent } from '../../server/fakes.ts';
+
+export interface LoadOptions {
+  readonly servers: readonly Endpoint[];
+  readonly agents: number;
+  readonly perSecond: number;
+  readonly seconds: number;
+}
+
+/** Messages of this process: `ready`, the number of transitions that each agent has recorded, and `delivered`. */
+export type LoadMessage = 'ready' | 'delivered' | { readonly recorded: Readonly<Record<string, number>> };
+
+const tickMs = 10;
+const clock = hostClock();
+const random = hostRandom();
+
+class LoadAgent {
+  readonly name: string;
+  recorded = 0;
+  readonly #journal: Journal;
+  readonly #state: LocalState;
+
+  private constructor(name: string, journal: Journal) {
+    this.name = name;
+    this.#journal = journal;
+    const ports = { wallMs: () => clock.wallMs(), record: journal.append.bind(journal) };
+    this.#state = new LocalState(ports, { services: [], checks: [] });
+  }
+
+  static async start(name: string, servers: readonly Endpoint[]): Promise<LoadAgent> {
+    const journal = await Journal.open({ disk: new MemoryDisk(), clock, random }, 'journal');
+    const agent = new LoadAgent(name, journal);
+    agent.#state.putCheck(check);
+    await agent.#sync(servers);
+    return agent;
+  }
+
+  get waiting(): number {
+    return this.#journal.length;
+  }
+
+  /** The output is a serial number, so that subscribers notice missing events. */
+  changeStatus(): void {
+    this.recorded += 1;
+    const status = this.recorded % 2 === 0 ? 'passing' : 'critical';
+    this.#state.changeStatus(check.id, status, String(this.recorded), 'check');
+  }
+
+  async #sync(servers: readonly Endpoint[]): Promise<void> {
+    const nodeId = makeUuid(random);
+    const identity = { kind: 'agent', nodeId, node: this.name, clusterId: '' } as const;
+    const onBug = (error: unknown) => {
+      throw error;
+    };
+    const host = makeRpcHost({
+      clock,
+      random,
+      network: tcp,
+      identity: () => identity,
+      defer: setImmediate,
+      onBug,
+    });
+    const pool = new ServerPool({
+      clock,
+      random,
+      connect: (address, signal) => connectRpc(address, host, { signal }),
+      servers: () => servers.map((address) => ({ nodeId: '', name: address.host, address })),
+      savedServers: [],
+    });
+    const own = {
+      node: this.name,
+      nodeId,
+      address: '192.0.2.1',
+      datacenter: 'dc1',
+      taggedAddresses: {},
+      meta: {},
+    };
+    const sync = new AntiEntropy({
+      clock,
+      random,
+      rpc: pool,
+      journal: this.#journal,
+      state: this.#state,
+      identity: own,
+      clusterSize: () => 50,
+      onConnected: (listener) => pool.onConnected(listener),
+      logger: silent,
+    });
+    pool.start();
+    sync.start();
+  }
+}
+
+const check: OwnCheck = {
+  ...{ id: 'c', name: 'c', notes: '', status: 'passing', output: '0', serviceId: '', type: 'ttl' },
+  definition: {},
+};
+
+async function settled(agents: readonly LoadAgent[]): Promise<void> {
+  while (agents.some(({ waiting }) => waiting > 0)) {
+    await new Promise<void>((resolve) => clock.after(tickMs, resolve));
+  }
+}
+
+process.once('message', async ({ servers, agents: count, perSecond, seconds }: LoadOptions) => {
+  const send = (message: LoadMessage) => process.send!(message);
+  const agents: LoadAgent[] = [];
+  for (let number = 1; number <= count; number++) {
+    agents.push(await LoadAgent.start(`load-${number}`, servers));
+  }
+  await settled(agents);
+  send('ready');
+  const startMs = clock.nowMs();
+  let changes = 0;
+  const interval = setInterval(() => {
+    const due = Math.min(seconds, (clock.nowMs() - startMs) / 1_000) * perSecond;
+    for (; changes < Math.floor(due); changes++) agents[changes % count]!.changeStatus();
+    if (changes < Math.floor(seconds * perSecond)) return;
+    clearInterval(interval);
+    send({ recorded: Object.fromEntries(agents.map(({ name, recorded }) => [name, recorded])) });
+    void settled(agents).then(() => send('delivered'));
+  }, tickMs);
+});
+
+// End with the parent process.
+process.once('disconnect', () => process.exit());
