@@ -44,9 +44,16 @@ const tcpBytesMax = 65_535;
 /** Queries that wait for servers or recursors. Further ones get SERVFAIL, so that a flood needs no memory. */
 const pendingMax = 1_000;
 const nameServersMax = 3;
+/** CNAME records in a row that are followed in the catalog. They may form a loop. */
+const aliasesMax = 3;
 /** An answer is used again for this many times the time that it took. */
 const reuseFactor = 4;
 const reuseMsMax = 250;
+
+interface LookupOptions extends RecordOptions {
+  /** Number of CNAME records that led to this name. */
+  readonly aliases: number;
+}
 
 interface Reply {
   readonly rcode: Rcode;
@@ -122,13 +129,11 @@ export class Responder {
   }
 
   async #answer(query: DnsQuery, packet: Uint8Array, transport: Transport): Promise<Uint8Array> {
-    const { dnsDomains, datacenter } = this.#context.config();
     const { labels } = query;
     const name = labels.join('.');
-    const domain = dnsDomains.find((one) => name === one || name.endsWith(`.${one}`));
+    const domain = this.#domainOf(name);
     if (domain !== undefined) {
-      const below = labels.slice(0, labels.length - domain.split('.').length);
-      const reply = await this.#lookUp(parseLookup(below, datacenter), query, domain);
+      const reply = await this.#lookUp({ name, type: query.type, aliases: 0 }, domain);
       return this.#write(query, transport, domain, reply);
     }
     const address = addressOfPointer(labels);
@@ -143,9 +148,14 @@ export class Responder {
     return this.#failure(query, this.#recursor.isUsed ? 'SERVFAIL' : 'REFUSED');
   }
 
-  async #lookUp(lookup: Lookup, query: DnsQuery, domain: string): Promise<Reply> {
+  #domainOf(name: string): string | undefined {
+    return this.#context.config().dnsDomains.find((one) => name === one || name.endsWith(`.${one}`));
+  }
+
+  async #lookUp(query: Omit<LookupOptions, 'ttl'>, domain: string): Promise<Reply> {
     const { dns, datacenter } = this.#context.config();
-    const options = { name: query.labels.join('.'), type: query.type, ttl: dns.nodeTtl };
+    const lookup = parseLookup(query.name.split('.').slice(0, -domain.split('.').length), datacenter);
+    const options = { ...query, ttl: dns.nodeTtl };
     switch (lookup.of) {
       case 'domain':
         return this.#domainRecords(domain, options);
@@ -168,7 +178,10 @@ export class Responder {
       }
       case 'service': {
         const ttl = serviceTtl(dns.serviceTtl, lookup.service);
-        const instances = await this.#instances(lookup);
+        // As in Consul, an instance that has this name as its address gets the address of its node.
+        const instances = (await this.#instances(lookup)).map((instance) =>
+          instance.address === query.name ? { ...instance, address: '' } : instance,
+        );
         if (instances.length === 0) return nameError;
         if (query.type === 'SRV') {
           const weightFactor = weightFactorOf(instances);
@@ -181,7 +194,7 @@ export class Responder {
     }
   }
 
-  async #serviceAddresses(instances: readonly Instance[], options: RecordOptions): Promise<DnsRecord[]> {
+  async #serviceAddresses(instances: readonly Instance[], options: LookupOptions): Promise<DnsRecord[]> {
     const { aRecordLimit } = this.#context.config().dns;
     const addresses = [...new Set(instances.map(({ address, nodeAddress }) => address || nodeAddress))];
     const records = addresses.flatMap((address) => addressRecords(address, options));
@@ -191,14 +204,23 @@ export class Responder {
   }
 
   /** Clients that do not resolve names themselves need the addresses behind a CNAME. A name can have only one CNAME. */
-  async #resolved(records: readonly DnsRecord[], options: RecordOptions): Promise<DnsRecord[]> {
+  async #resolved(records: readonly DnsRecord[], options: LookupOptions): Promise<DnsRecord[]> {
     const alias = records.find((record) => record.type === 'CNAME');
     if (alias === undefined) return [...records];
     const addresses = records.filter((record) => record.type !== 'CNAME');
     if (addresses.length > 0) return addresses;
-    const found =
-      options.type === 'CNAME' ? [] : await this.#recursor.resolve(String(alias.data), options.type);
+    const found = options.type === 'CNAME' ? [] : await this.#follow(String(alias.data), options);
     return [alias, ...found.map((record) => ({ ...record, ttl: options.ttl }))];
+  }
+
+  /** The records of the target of a CNAME. Recursors do not know the names of the catalog. */
+  async #follow(target: string, { type, aliases }: LookupOptions): Promise<readonly DnsRecord[]> {
+    const name = target.toLowerCase();
+    const domain = this.#domainOf(name);
+    if (domain === undefined) return this.#recursor.resolve(target, type);
+    if (aliases >= aliasesMax) return [];
+    const { answers } = await this.#lookUp({ name, type, aliases: aliases + 1 }, domain);
+    return answers.map(({ answer }) => answer);
   }
 
   /** Without a server, gossip knows the address of a node too. */
@@ -301,7 +323,10 @@ export class Responder {
     const sent = firstLeftOut === -1 ? most : most.slice(0, firstLeftOut);
     // The selection is stable, the order is not: many clients use the first address.
     const writer = new ResponseWriter(query, bytesMax);
-    const added = shuffled(sent, this.#context.random).filter((one) =>
+    // glibc ignores addresses that come before their CNAME.
+    const isAlias = ({ answer }: AnswerRecords) => answer.type === 'CNAME';
+    const others = sent.filter((one) => !isAlias(one));
+    const added = [...sent.filter(isAlias), ...shuffled(others, this.#context.random)].filter((one) =>
       writer.addAnswer(one.answer, one.additionals),
     );
     if (answers.length === 0) writer.addOptional('authorities', this.#soa(domain));

@@ -84,6 +84,28 @@ test('SRV targets have their addresses in the same answer', async () => {
   ]);
 });
 
+test('a CNAME to a name of the catalog is followed, and always comes before the addresses', async () => {
+  const dns = await DnsHarness.create();
+  dns.node('db-1', '10.0.0.1', { name: 'db', address: 'db-1.node.consul' });
+  dns.node('n', '10.0.0.2', { name: 'sql', address: 'db.service.consul.' });
+  for (let round = 0; round < 10; round++) {
+    expect((await dns.ask('sql.service.consul')).answers).toEqual([
+      'sql.service.consul 0 CNAME db.service.consul',
+      'db.service.consul 0 CNAME db-1.node.consul',
+      'db-1.node.consul 0 A 10.0.0.1',
+    ]);
+  }
+});
+
+test('a loop of CNAME records ends, and a service with its own name as address has the address of its node', async () => {
+  const dns = await DnsHarness.create();
+  dns.node('n', '10.0.0.1', { name: 'a', address: 'b.service.consul' });
+  dns.node('n', '10.0.0.1', { name: 'b', address: 'a.service.consul' });
+  dns.node('n', '10.0.0.1', { name: 'own', address: 'own.service.consul' });
+  expect((await dns.ask('a.service.consul')).answers).toHaveLength(2);
+  expect((await dns.ask('own.service.consul')).answers).toEqual(['own.service.consul 0 A 10.0.0.1']);
+});
+
 test('weights are multiples of 256, since HAProxy divides them by 256', async () => {
   const dns = await DnsHarness.create();
   dns.node('a', '10.0.0.1', { name: 'web', weights: { passing: 10, warning: 1 } });
