@@ -98,7 +98,7 @@ function withDots(range: string): string {
 }
 
 function wordStart(text: string, from: number): number {
-  return indexOfMatch(/[^|\s]/g, text, from);
+  return indexOfMatch(/[^;,|\s]/g, text, from);
 }
 
 function wordEnd(text: string, from: number): number {

@@ -67,6 +67,7 @@ test.each([
     'Check haproxy CRITICAL - server: app:b is DOWN; |web-FRONTEND=0;80;90;0;100;app-a=3;8;9;0;10;app-BACKEND=0;40;45;0;50;',
     ['web-FRONTEND=0 80 90 0 100', 'app-a=3 8 9 0 10', 'app-BACKEND=0 40 45 0 50'],
   ],
+  ['a separator before a label', 'OK|;a=1 ;b=2 ,c=3', ['a=1   - -', 'b=2   - -', 'c=3   - -']],
   [
     'check_nfsmounts, with values where others have limits',
     'NFS OK: 2 mount points avg of 0.00120 secs|maxtime=0.0014000;avgtime=0.0012000;mountpoints=2',
