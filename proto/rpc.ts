@@ -22,9 +22,9 @@ export type ReadMode = 'default' | 'consistent' | 'stale';
  * Queries of the catalog. Services are selected by name, not by id; names of nodes and services ignore case if no
  * row has the exact name. `service` returns the instances of a service, their nodes and their checks; `instances` omits
  * the checks. `address` returns the nodes and services with this IP address, for PTR records. `all` returns the complete tables,
- * including nodes that have left.
+ * including nodes that have left. `withNodes` adds all nodes, for filters of services or checks by the fields of their node.
  */
-export type CatalogQuery =
+export type CatalogQuery = { readonly withNodes?: boolean | undefined } & (
   | { readonly of: 'all' }
   | { readonly of: 'nodes' }
   | { readonly of: 'node'; readonly node: string }
@@ -35,7 +35,8 @@ export type CatalogQuery =
   | { readonly of: 'checks' }
   | { readonly of: 'checksInState'; readonly states: readonly string[] }
   | { readonly of: 'nodeChecks'; readonly node: string }
-  | { readonly of: 'serviceChecks'; readonly name: string };
+  | { readonly of: 'serviceChecks'; readonly name: string }
+);
 
 /** Selected rows. Tables that the query does not use are empty. */
 export interface CatalogRows {

@@ -1,4 +1,5 @@
 /** What a route returns, and how it is sent. */
+import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { promisify } from 'node:util';
@@ -10,9 +11,16 @@ export type Headers = Readonly<Record<string, string>>;
 export class EncodedJson {
   readonly bytes: Buffer;
   #gzipped: Promise<Buffer> | undefined;
+  #digest: string | undefined;
 
   constructor(value: unknown) {
     this.bytes = Buffer.from(JSON.stringify(value));
+  }
+
+  /** Equal for equal bodies. */
+  digest(): string {
+    this.#digest ??= createHash('sha256').update(this.bytes).digest('base64');
+    return this.#digest;
   }
 
   gzipped(): Promise<Buffer> {

@@ -14,7 +14,8 @@ export interface QueryAnswer {
 }
 
 export function queryCatalog(catalog: Catalog, query: CatalogQuery): QueryAnswer {
-  const rows = { nodes: [], services: [], checks: [], ...rowsOf(catalog, query) };
+  const nodes = query.withNodes ? shownNodes(catalog) : [];
+  const rows = { nodes, services: [], checks: [], ...rowsOf(catalog, query) };
   return { rows, index: indexOf(catalog, query) };
 }
 
@@ -25,6 +26,11 @@ export function indexOf(catalog: Catalog, query: CatalogQuery): number {
 
 /** What the query reads: see `Indexes`. */
 export function topicsOf(catalog: Catalog, query: CatalogQuery): readonly string[] {
+  const topics = topicsOfRows(catalog, query);
+  return query.withNodes ? [...topics, 'nodes'] : topics;
+}
+
+function topicsOfRows(catalog: Catalog, query: CatalogQuery): readonly string[] {
   switch (query.of) {
     case 'all':
       return ['nodes', 'services', 'checks'];

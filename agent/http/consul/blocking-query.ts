@@ -26,6 +26,9 @@ export interface ReadOptions {
   readonly maxStaleMs: number | null;
 }
 
+/** Returns a text that is equal for answers with equal responses. */
+type DigestOf = (answer: CatalogAnswer) => Promise<string>;
+
 export class CatalogReader {
   readonly #context: HttpContext;
   readonly #waiters: BlockingQueryWaiters;
@@ -43,13 +46,19 @@ export class CatalogReader {
     return this.#context.clock;
   }
 
-  /** Blocks while the index is not higher than `?index=`. */
-  async read(request: ApiRequest, query: CatalogQuery): Promise<CatalogAnswer & { headers: Headers }> {
+  /** Blocks while the index is not higher than `?index=`, and while `digestOf` returns the same as at that index. */
+  async read(
+    request: ApiRequest,
+    query: CatalogQuery,
+    digestOf?: DigestOf,
+  ): Promise<CatalogAnswer & { headers: Headers }> {
     const options = readOptions(request);
     this.checkDatacenter(request);
     const index = blockingIndex(request);
     const answer =
-      index === 0n ? await this.#query(query, options) : await this.#block(request, query, options, index);
+      index === 0n
+        ? await this.#query(query, options)
+        : await this.#block(request, query, options, index, digestOf);
     if (index !== 0n) await request.renewAccess();
     const rows = filterRows(request.access, query, answer.rows);
     const headers = readHeaders(answer, options.mode, request);
@@ -67,16 +76,24 @@ export class CatalogReader {
     query: CatalogQuery,
     toJson: (rows: CatalogRows) => unknown,
   ): Promise<ApiResponse> {
-    const { rows, headers, logId, index } = await this.read(request, query);
-    const key = cacheKey(request, query);
-    if (key === null) return json(await toJson(rows), headers);
-    const version = `${logId} ${index} ${this.#context.config().pendingStatus}`;
+    const digestOf: DigestOf = async (answer) => {
+      const makeValue = () => toJson(filterRows(request.access, query, answer.rows));
+      return (await this.#responses.get(cacheKey(request), this.#versionOf(answer), makeValue)).digest();
+    };
+    const isCached = isCacheable(request);
+    // Only with a selection: some clients take a new index of `catalog/services` as the sign that any instance has changed.
+    const comparesBodies = isCached && selectionParams.some((name) => request.has(name));
+    const answer = await this.read(request, query, comparesBodies ? digestOf : undefined);
+    const { rows, headers } = answer;
+    if (!isCached) return json(await toJson(rows), headers);
+    const key = cacheKey(request);
+    const version = this.#versionOf(answer);
     const isHit = request.has('cached') && this.#responses.has(key, version);
     const body = await this.#responses.get(key, version, () => toJson(rows));
     return json(body, isHit ? { ...headers, 'X-Cache': 'HIT', Age: '0' } : headers);
   }
 
-  /** Additional rows for the same response, such as the metadata of nodes. Never blocks. */
+  /** Additional rows for the same response. Never blocks. */
   async readMore(request: ApiRequest, query: CatalogQuery): Promise<CatalogAnswer> {
     const answer = await this.#query(query, readOptions(request));
     return { ...answer, rows: filterRows(request.access, query, answer.rows) };
@@ -90,6 +107,10 @@ export class CatalogReader {
   rejectOtherDatacenter(name: string): void {
     if (name === '' || name === this.#context.facts.datacenter) return;
     throw error500('No path to datacenter', 'NOT_FOUND');
+  }
+
+  #versionOf({ logId, index }: CatalogAnswer): string {
+    return `${logId} ${index} ${this.#context.config().pendingStatus}`;
   }
 
   /** Equal queries of one turn of the event loop share one call. A later query needs its own, or it could miss a change before it. */
@@ -119,14 +140,21 @@ export class CatalogReader {
     query: CatalogQuery,
     options: ReadOptions,
     index: bigint,
+    digestOf: DigestOf | undefined,
   ): Promise<CatalogAnswer> {
     const { clock, random } = this.#context;
     const endMs = clock.nowMs() + blockingWaitMs(request, random);
     let indexBefore = 0;
+    let clientDigest: string | undefined;
     for (;;) {
       const answer = await this.#query(query, options);
       const leftMs = endMs - clock.nowMs();
-      if (BigInt(answer.index) > index || leftMs <= 0 || request.signal.aborted) return answer;
+      if (leftMs <= 0 || request.signal.aborted) return answer;
+      if (BigInt(answer.index) === index) clientDigest ??= await digestOf?.(answer);
+      if (BigInt(answer.index) > index) {
+        const isUnchanged = clientDigest !== undefined && clientDigest === (await digestOf?.(answer));
+        if (!isUnchanged) return answer;
+      }
       // A stale read can be older than the last reported change: without a delay, it would be repeated all the time.
       if (answer.index === indexBefore) await sleep(clock, Math.min(leftMs, repeatMs), request.signal);
       indexBefore = answer.index;
@@ -140,26 +168,20 @@ const readParams: ReadonlySet<string> = new Set([
   ...['index', 'wait', 'token', 'stale', 'consistent', 'leader', 'cached', 'max_stale', 'dc'],
 ]);
 
-/** Parameters that change the body, but select only by what the rows of the query contain. Rows of services and checks lack the node's. */
-const cachedParams = new Set(['passing', 'tag']);
-const cachedParamsOfChecks = new Set([...cachedParams, 'filter', 'near']);
-const cachedParamsWithNodes = new Set([...cachedParamsOfChecks, 'node-meta']);
+/** Parameters that select a part of the rows. */
+const selectionParams = ['passing', 'tag', 'filter', 'node-meta'];
+const cachedParams: ReadonlySet<string> = new Set([...readParams, ...selectionParams, 'near']);
 
-function cachedParamsOf({ of }: CatalogQuery): ReadonlySet<string> {
-  if (of === 'services') return cachedParams;
-  return of === 'nodes' || of === 'instances' || of === 'service'
-    ? cachedParamsWithNodes
-    : cachedParamsOfChecks;
+/** With other parameters, the response may depend on more than the rows of its query. */
+function isCacheable({ query }: ApiRequest): boolean {
+  return [...query.keys()].every((name) => cachedParams.has(name));
 }
 
-/** Null if the response is not cached: it may depend on more than the rows of its query. */
-function cacheKey({ path, query, access }: ApiRequest, catalogQuery: CatalogQuery): string | null {
-  const cached = cachedParamsOf(catalogQuery);
+function cacheKey({ path, query, access }: ApiRequest): string {
   // The decoded path can contain `?`.
   let key = `${access.rightsKey} ${encodeURIComponent(path)}`;
   for (const [name, value] of query) {
     if (readParams.has(name)) continue;
-    if (!cached.has(name)) return null;
     key += `?${name}=${encodeURIComponent(value)}`;
   }
   return key;

@@ -45,10 +45,11 @@ async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiRes
 
 /** The names of all services, each with the tags of its instances. */
 async function services(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
-  return context.catalog.respond(request, { of: 'services' }, async (rows) => {
-    const isWanted = await nodeNameFilter(request, context);
+  const withNodes = request.has('node-meta') || request.get('filter') !== '';
+  return context.catalog.respond(request, { of: 'services', withNodes }, async (rows) => {
+    const wanted = rows.services.filter(nodeNameFilter(request, rows.nodes));
     const tags = new Map<string, Set<string>>();
-    for (const service of await filterServices(request, context, rows.services.filter(isWanted))) {
+    for (const service of await filterServices(request, context, wanted, rows.nodes)) {
       const known = tags.get(service.name) ?? new Set();
       for (const tag of service.tags) known.add(tag);
       tags.set(service.name, known);
@@ -62,10 +63,10 @@ async function filterServices(
   request: ApiRequest,
   { catalog }: RouteContext,
   services: readonly ServiceRow[],
+  nodeRows: readonly NodeRow[],
 ): Promise<readonly ServiceRow[]> {
   if (request.get('filter') === '') return services;
-  const { rows } = await catalog.readMore(request, { of: 'nodes' });
-  const nodes = new Map(rows.nodes.map((row) => [row.name, row]));
+  const nodes = new Map(nodeRows.map((row) => [row.name, row]));
   const shaped = services.flatMap((service) => {
     const node = nodes.get(service.node);
     return node === undefined ? [] : [{ ...shapeCatalogService(service, node), service }];
@@ -75,14 +76,13 @@ async function filterServices(
 }
 
 /** For rows that have only the name of their node: a test for `node-meta`. */
-export async function nodeNameFilter(
+export function nodeNameFilter(
   request: ApiRequest,
-  { catalog }: RouteContext,
-): Promise<(row: { readonly node: string }) => boolean> {
+  nodes: readonly NodeRow[],
+): (row: { readonly node: string }) => boolean {
   const matches = nodeMetaFilter(request);
   if (matches === null) return () => true;
-  const { rows } = await catalog.readMore(request, { of: 'nodes' });
-  const names = new Set(rows.nodes.filter(matches).map((row) => row.name));
+  const names = new Set(nodes.filter(matches).map((row) => row.name));
   return ({ node }) => names.has(node);
 }
 

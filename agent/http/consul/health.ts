@@ -47,9 +47,9 @@ function state(request: ApiRequest, context: RouteContext): Promise<ApiResponse>
 }
 
 async function checks(request: ApiRequest, context: RouteContext, query: CatalogQuery): Promise<ApiResponse> {
-  return context.catalog.respond(request, query, async ({ checks }) => {
-    const isWanted = await nodeNameFilter(request, context);
-    const wanted = checks.filter(isWanted);
+  const withNodes = request.has('node-meta');
+  return context.catalog.respond(request, { ...query, withNodes }, async ({ checks, nodes }) => {
+    const wanted = checks.filter(nodeNameFilter(request, nodes));
     const shaped = wanted.map(await checkSerializer(request, wanted, context));
     const selected = await applyFilter(request, context.clock, shaped, checkFields);
     return sortByDistance(request, context, selected, ({ Node }) => Node);

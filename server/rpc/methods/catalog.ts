@@ -22,12 +22,13 @@ const writable: ReadonlySet<string> = new Set([
   'node.reap',
 ]);
 
+const anyQuery = z.object({ withNodes: z.boolean().optional() });
 const catalogQuery = z.union([
-  z.object({ of: z.enum(['all', 'nodes', 'services', 'checks']) }),
-  z.object({ of: z.enum(['node', 'nodeChecks']), node: z.string() }),
-  z.object({ of: z.literal('address'), address: z.string() }),
-  z.object({ of: z.enum(['service', 'instances', 'serviceChecks']), name: z.string() }),
-  z.object({ of: z.literal('checksInState'), states: z.array(z.string()).max(10) }),
+  anyQuery.extend({ of: z.enum(['all', 'nodes', 'services', 'checks']) }),
+  anyQuery.extend({ of: z.enum(['node', 'nodeChecks']), node: z.string() }),
+  anyQuery.extend({ of: z.literal('address'), address: z.string() }),
+  anyQuery.extend({ of: z.enum(['service', 'instances', 'serviceChecks']), name: z.string() }),
+  anyQuery.extend({ of: z.literal('checksInState'), states: z.array(z.string()).max(10) }),
 ]) satisfies z.ZodType<CatalogQuery>;
 
 const queryParams = z.object({

@@ -88,6 +88,33 @@ test('a blocking query returns after its wait, although other rows have changed'
   expect([response.text, response.header('x-consul-index')]).toEqual(['{}', index]);
 });
 
+test.each([
+  'catalog/services?node-meta=rack:r1',
+  'catalog/services?filter=NodeMeta.rack==r1',
+  'health/state/any?node-meta=rack:r1',
+  'health/checks/web?node-meta=rack:r1',
+  'health/service/web?node-meta=rack:r1',
+])('a blocking query of %s returns when a node starts to match, and not before', async (path) => {
+  const api = await startApi();
+  const register = (fields: object) => {
+    const body = JSON.stringify({ Node: 'ext', Address: '10.0.0.1', ...fields });
+    return api.request('/v1/catalog/register', { method: 'PUT', body });
+  };
+  const web = (Tags: string[]) => ({
+    Service: { Service: 'web', Tags },
+    Check: { Name: 'up', ServiceID: 'web' },
+  });
+  await register({ ...web([]), NodeMeta: { rack: 'r2' } });
+  const index = (await api.request(`/v1/${path}`)).header('x-consul-index');
+  const blocked = api.request(`/v1/${path}&index=${index}`);
+  await expect.poll(() => api.server.watches).toHaveLength(1);
+  const queries = api.server.queries.length;
+  await register({ ...web(['v2']), NodeMeta: { rack: 'r2' } });
+  await expect.poll(() => api.server.queries.length).toBeGreaterThan(queries);
+  await register({ NodeMeta: { rack: 'r1' } });
+  expect((await blocked).text).toContain('"web"');
+});
+
 test('a 64-bit index is compared exactly', async () => {
   const api = await startApi();
   api.server.join('web-1', '10.0.0.1');
