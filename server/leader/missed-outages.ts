@@ -28,6 +28,8 @@ export class MissedOutages {
   #leadingSinceMs: number | null = null;
   /** Unix milliseconds of the last command of an earlier leader. */
   #earlierLeaderMs = 0;
+  /** Nodes that the event log had as failed or left when this server became leader. */
+  #absent: ReadonlySet<string> = new Set();
 
   constructor(ports: MissedOutagesPorts) {
     this.#ports = ports;
@@ -37,7 +39,9 @@ export class MissedOutages {
   start(): void {
     if (this.#leadingSinceMs !== null) return;
     this.#leadingSinceMs = this.#ports.clock.nowMs();
-    this.#earlierLeaderMs = this.#ports.state().events.timeMs;
+    const { events, catalog } = this.#ports.state();
+    this.#earlierLeaderMs = events.timeMs;
+    this.#absent = new Set(catalog.nodes().flatMap(({ name, state }) => (state === 'alive' ? [] : [name])));
   }
 
   stop(): void {
@@ -55,6 +59,8 @@ export class MissedOutages {
       const goneMs = clock.nowMs() - goneAgoMs;
       const isBeforeOwnView = goneMs < this.#startedMs + settleMs;
       if (goneMs >= leadingSinceMs || !(isOwn || isBeforeOwnView)) continue;
+      // The log already has this time as an absence. A restarted server may have learned of it much later.
+      if (this.#absent.has(node)) continue;
       const wallMs = clock.wallMs();
       const times = {
         goneMs: Math.round(Math.max(0, wallMs - goneAgoMs)),

@@ -116,3 +116,14 @@ test('nodes that an earlier leader saw alive did not fail, although a server wit
   await outages.receive([outageOf(30_000, 1_000)], false);
   expect(harness.newEvents()).toEqual(['node.failed alive>failed', 'node.recovered failed>alive']);
 });
+
+test('a failure that is in the log is not written again when this server learned of it much later', async () => {
+  harness.timeMs = clock.wallMs();
+  harness.failed('web');
+  await clock.settleFor(50_000);
+  outages.start();
+  harness.alive('web');
+  harness.newEvents();
+  await outages.receive([outageOf(30_000, 10_000)], true);
+  expect(harness.newEvents()).toEqual([]);
+});
