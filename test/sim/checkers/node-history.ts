@@ -29,6 +29,8 @@ export class NodeHistory {
   readonly #removedMs = new Map<string, number>();
   /** Time of the last result that differed from the one before. */
   changedMs = 0;
+  /** Records that were only in the journal when the agent ended. The servers get them when the host returns. */
+  unsentRecords = 0;
   /** First start under this name. */
   #startedMs: number | null = null;
 
@@ -42,6 +44,7 @@ export class NodeHistory {
 
   returned(nowMs: number): void {
     this.#startedMs ??= nowMs;
+    this.unsentRecords = 0;
     const last = this.absences.at(-1);
     if (last !== undefined) last.untilMs = Math.min(last.untilMs, nowMs);
   }
@@ -124,10 +127,10 @@ export class NodeHistory {
       if (logged.length === 0 && (this.#removedMs.get(check) ?? Number.POSITIVE_INFINITY) < syncedMs)
         continue;
       const statuses = results.map(({ status }) => status);
-      const needed = results.filter(({ atMs }) => atMs < leftMs).length;
+      const needed = results.filter(({ atMs }) => atMs < leftMs).length - this.unsentRecords;
       // Of the results before that, the servers get only the last one.
       const latest = results.findLastIndex(({ atMs }) => atMs < syncedMs);
-      const skippedMax = Math.max(0, Math.min(latest, needed - 1));
+      const skippedMax = Math.max(0, Math.min(latest, needed + this.unsentRecords - 1));
       const isLogged = statuses
         .slice(0, skippedMax + 1)
         .some(

@@ -103,6 +103,7 @@ export class SystemHost {
     const { host, clock } = this.#ports;
     const { starts } = host;
     this.#stopping = true;
+    this.history.unsentRecords = this.api?.journalLength() ?? 0;
     this.history.left('left', clock.nowMs());
     const ended = this.#agent?.stop() ?? Promise.resolve();
     void ended.then(() => {
@@ -112,6 +113,7 @@ export class SystemHost {
 
   /** Kills the process, or cuts the power, so that the disk loses unsynced writes. */
   end(how: 'kill' | 'power'): void {
+    this.history.unsentRecords = this.api?.journalLength() ?? 0;
     if (how === 'kill') this.host.kill();
     else this.host.crash('all');
     if (!this.#stopping) this.history.left('failed', this.#ports.clock.nowMs());

@@ -25,11 +25,14 @@ export class SimReceivers {
   make(name: string, clock: Clock): Receiver {
     const random = this.#random;
     const sender = {};
+    const attempts = new Map<string, number>();
     const wait = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
     return {
       name,
       send: async (notification): Promise<DeliveryResult> => {
-        const isUnsteady = name === 'unsteady';
+        attempts.set(notification.key, (attempts.get(notification.key) ?? 0) + 1);
+        // After more failures, the back-off would be longer than the time in which the system must converge.
+        const isUnsteady = name === 'unsteady' && attempts.get(notification.key)! <= 2;
         await wait(random.between(1, isUnsteady ? 300 : 20));
         if (isUnsteady && random.chance(0.3)) return { kind: 'retry', reason: 'HTTP 503' };
         const answered = this.#checker.receive(notification, sender);
