@@ -24,6 +24,8 @@ import type { Journal } from './journal.ts';
 export const batchRecordsMax = 256;
 const retryMsMin = 250;
 const retryMsMax = 15_000;
+/** These take 8 s or more, which is longer than a join or an election. */
+const failuresBeforeWarning = 6;
 /** The comparison after a connection waits a random part of this, so that not all agents ask a new server at once. */
 const reconnectSpreadMs = 3_000;
 /** Least time between two comparisons in a small cluster; a random part of up to the same length is added. */
@@ -241,11 +243,15 @@ export class AntiEntropy {
     if (this.#stopped) return;
     const { clock, random, logger } = this.#ports;
     const retryMs = Math.min(retryMsMax, retryMsMin * 2 ** this.#failures) * (0.5 + random.unit() / 2);
-    // A name conflict or a missing right needs an operator. Unreachable servers are logged at debug level.
+    // A name conflict or a missing right needs an operator. Other errors often end by themselves.
     const isRefused = error.code === 'NAME_TAKEN' || error.status === 403;
     if (isRefused && this.#lastFailure !== error.message) {
       const key = error.status === 403 ? ' (the token is acl.tokens.agent)' : '';
       logger.warn(`the servers reject the services and checks of this agent: ${error.message}${key}`);
+    } else if (!isRefused && this.#failures === failuresBeforeWarning) {
+      logger.warn(
+        `cannot send services and checks to the servers: ${error.message}; see \`rollcall doctor\``,
+      );
     }
     logger.debug(`sync failed: ${error.message}`, { retryMs: Math.round(retryMs) });
     this.#failures += 1;

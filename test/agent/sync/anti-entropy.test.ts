@@ -351,3 +351,15 @@ test('a response after `stop` does not change the journal', async () => {
   expect(harness.delivered).toEqual([1]);
   expect(harness.records.length).toBe(1);
 });
+
+test('an agent that cannot reach the servers logs one warning, but not in the first seconds', async () => {
+  const harness = new Harness();
+  const warnings = () => harness.lines.filter((line) => line.startsWith('cannot send services and checks'));
+  harness.cut = true;
+  harness.sync.start();
+  harness.append();
+  await harness.clock.settleFor(5_000);
+  expect(warnings()).toHaveLength(0);
+  await harness.clock.settleFor(120_000);
+  expect(warnings()).toHaveLength(1);
+});
