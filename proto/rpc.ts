@@ -288,7 +288,7 @@ export interface ReceiverStatus {
   readonly waiting: number;
   /** Unix milliseconds of the oldest of them; null if none waits. */
   readonly oldestMs: number | null;
-  /** Problems about which it was told, and whose end it was not told yet. */
+  /** Incidents that were sent to the receiver and are not resolved yet. */
   readonly openIncidents: number;
   /** False after several failures without a success. */
   readonly reachable: boolean;

@@ -47,7 +47,7 @@ type Methods = ReadonlyMap<string, Route>;
 
 export class Router {
   readonly #fixed = new Map<string, Map<string, Route>>();
-  /** Without the parameter: these paths end in `/`. */
+  /** Routes with a parameter, by the part of their path before it. */
   readonly #withParam = new Map<string, Map<string, Route>>();
 
   constructor(routes: Routes) {

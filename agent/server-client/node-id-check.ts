@@ -76,7 +76,7 @@ export class NodeIdCheck {
     this.#askIn(intervalMs());
   }
 
-  /** Another agent with this node id, if one is known, has it for good. */
+  /** Whether another agent keeps this node id. */
   get isInUse(): boolean {
     return this.#holder !== null;
   }

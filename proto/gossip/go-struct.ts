@@ -23,7 +23,7 @@ export type ValueOf<C> = C extends Codec<infer V> ? V : never;
 /** Name in the program and type of a field. */
 type Field = readonly [name: string, codec: Codec<unknown>];
 
-/** By their names in the message, in alphabetical order. */
+/** The fields of a struct by their names in the message, in alphabetical order. */
 type Fields = Readonly<Record<string, Field>>;
 
 type StructOf<F extends Fields> = { readonly [K in keyof F as F[K][0]]: ValueOf<F[K][1]> };

@@ -198,7 +198,7 @@ export const commandBody = z.discriminatedUnion('kind', [
   /** Adds a silence, or replaces the one with this id. */
   z.object({ kind: z.literal('silence.put'), v: z.literal(1), silence: silenceDraft }),
   z.object({ kind: z.literal('silence.remove'), v: z.literal(1), id: z.string() }),
-  /** Somebody takes care of an incident, or of a check or node if `incident` is ''. */
+  /** Acknowledges an incident, or a check or node if `incident` is ''. */
   z.object({
     kind: z.literal('notify.acknowledge'),
     v: z.literal(1),

@@ -73,7 +73,7 @@ export const healthEvent = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Why nobody is notified of this failure: "maintenance: REASON" or "silence: REASON (WHO)". The only key that is missing when it does not apply.',
+      'Why this failure is not notified: "maintenance: REASON" or "silence: REASON (WHO)". The only key that is missing when it does not apply.',
     ),
 });
 export type HealthEvent = z.infer<typeof healthEvent>;

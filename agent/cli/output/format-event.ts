@@ -67,7 +67,7 @@ function change({ From, To }: Pick<HealthEvent, 'From' | 'To'>): string {
 /** The usual cause, a check result, is not printed. */
 function cause({ Cause, Ref }: Pick<HealthEvent, 'Cause' | 'Ref'>): string {
   const words = [
-    Cause === '' || Cause === 'check' ? '' : `by ${Cause}`,
+    Cause === '' || Cause === 'check' ? '' : Cause === 'late' ? 'reported late' : `by ${Cause}`,
     Ref === 0 ? '' : `see event ${Ref}`,
   ].filter((word) => word !== '');
   return words.length === 0 ? '' : `(${words.join(', ')})`;

@@ -96,7 +96,7 @@ export class InternalQueries {
     const { config, keyring, localNode } = this.#core;
     const all = keyring.keys.map(keyToBase64);
     const primaryKey = all[0] ?? '';
-    // The query response around it takes less than 100 bytes and our name.
+    // The enclosing query response adds the node name and less than 100 bytes.
     const bytesMax = config.queryResponseBytesMax - 100 - Buffer.byteLength(localNode.name);
     for (let count = all.length; ; count--) {
       const message = count === all.length ? '' : `truncated: ${count} of ${all.length} keys`;

@@ -52,7 +52,7 @@ export async function startSubscription(
   return start;
 }
 
-/** The offset is beyond the last event of this agent's server, which may be behind: the other servers get a moment to reject it. */
+/** Rejects an offset that does not exist yet. This agent's server may be behind, so it gets some time to ask the others. */
 async function rejectIfFuture(
   { request, position, logId }: SubscriberStart,
   { rpc, clock }: Pick<HttpContext, 'rpc' | 'clock'>,

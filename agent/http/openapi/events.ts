@@ -137,7 +137,7 @@ export const eventOperations = {
   },
   'GET /v1/silences': { summary: 'All silences.', answer: z.array(silenceShape) },
   'PUT /v1/silences': {
-    summary: 'For some time, nobody is notified of the failures that match.',
+    summary: 'Suppresses the notifications of matching failures for some time.',
     body: silence,
     answer: silenceShape.extend({ Nodes: count, Checks: count }),
   },

@@ -52,7 +52,7 @@ export interface NotifyConfig {
   readonly onQuorumLoss: readonly string[];
 }
 
-/** So many failures at once are one outage. */
+/** Thresholds from which simultaneous failures count as one outage. */
 export interface OutageConfig {
   /** Share of the nodes of a datacenter or of the checks with a tag, 0 to 1. */
   readonly share: number;

@@ -30,7 +30,7 @@ export const silence = z.object({
   startMs: unixMs,
   /** Length of the silence, or of each one of a recurring silence. */
   durationMs: z.number().int().positive().max(silenceMsMax),
-  /** It recurs at these times, from `startMs` until `endMs` (null: for ever). Null: it is once, at `startMs`. */
+  /** Schedule from `startMs` until `endMs` (null: no end). Null for a silence that applies only once. */
   recurring: z
     .object({ cron: z.string().max(256), timezone: z.string().max(64), endMs: unixMs.nullable() })
     .nullable(),

@@ -107,7 +107,7 @@ test('a number of nanoseconds gets a unit, and YAML is not changed', async () =>
   ]);
 });
 
-test('a file that would be read at another position is an error', async () => {
+test('a conversion that would change the order of the files is an error', async () => {
   put('a.hcl', 'server = true');
   put('a.json', '{"server": false}');
   const { problems } = await convertFiles(folder);

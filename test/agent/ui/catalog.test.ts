@@ -64,7 +64,7 @@ test('a failed node is one problem, and its checks are not counted', () => {
   expect(findProblems(catalog).map(({ status }) => status)).toEqual(['critical', 'warning']);
 });
 
-test('failures in maintenance have its reason', () => {
+test('a failure during maintenance shows the reason for the maintenance', () => {
   const maintenance = { ...check('web-1', '_node_maintenance', 'maintenance'), Notes: 'new disk' };
   const catalog = new Catalog(snapshot(['web-1'], [check('web-1', 'http', 'critical'), maintenance]));
   expect(findProblems(catalog)).toMatchObject([{ status: 'critical', expected: 'Maintenance: new disk' }]);

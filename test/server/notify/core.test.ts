@@ -44,7 +44,7 @@ test('a receiver of critical problems gets the end when only a warning is left',
   expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
 });
 
-test('many failures of a group are one notification, and so are later ones and the end', () => {
+test('a group sends one notification each for its first failures, later failures and its recovery', () => {
   const harness = routed({ group: 'datacenter', group_wait: '1m', group_interval: '5m' });
   const nodes = Array.from({ length: 40 }, (_, n) => `web-${n}`);
   for (const node of nodes) harness.set(node, 'critical');

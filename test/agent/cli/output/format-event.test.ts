@@ -77,7 +77,7 @@ test('a gossip event has no offset, and the number of omitted changes', () => {
   );
 });
 
-test('a failure of which nobody was notified says why', () => {
+test('a suppressed failure shows the reason', () => {
   const fields = { Node: 'web-1', Check: 'http', From: 'passing', To: 'critical', Output: 'HTTP 500' };
   expect(line({ Kind: 'check.changed', ...fields, Suppressed: 'silence: new disks (ann)' })).toMatch(
     /passing → critical {2}\[silence: new disks \(ann\)\] {2}HTTP 500$/,
