@@ -88,7 +88,8 @@ export class ReceiverIncidents {
     for (const incident of present) {
       const { notified } = incident.members.get(key)!;
       if (notified === null) this.#withdraw(incident, key);
-      else member.markNotified();
+      // A check that has failed again during a silence must not be listed in the outage.
+      else if (!problem.isMarked) member.markNotified();
     }
     this.#join(this.#incidentIn(lane, problem, now), member);
   }

@@ -69,9 +69,7 @@ export class NotifiedProblems {
     const text = () => `${receiver} gets ${output} of ${node} as ${kind} in ${incident}`;
     const reason = this.#forbidden.get(output);
     // An outage lists all its members, also dependent ones and those that were notified before.
-    const isAllowed =
-      reason === undefined ||
-      (isOutage && (reason === 'dependent' || this.nodes(receiver, false).includes(node)));
+    const isAllowed = reason === undefined || (isOutage && reason === 'dependent');
     this.#violations.check(isAllowed, `none for ${reason} problems`, text);
     if (kind !== 'firing') return;
     this.#violations.check(!this.wasNotified(receiver, output), 'notified once', text);
