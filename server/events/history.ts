@@ -173,8 +173,8 @@ function unchanged(status: string, statusSinceMs: number, sinceMs: number): Span
 }
 
 /**
- * Wrong clocks can produce times that go backwards or lie in the future. The order of the log counts, and times are limited to
- * the present.
+ * Wrong clocks can produce times that go backwards or lie in the future. The order of the log counts, and a time in the future
+ * becomes that of the next change: as the present, it would hide all later changes.
  */
 function spansOf(
   timeline: Timeline,
@@ -190,7 +190,9 @@ function spansOf(
     if (atMs <= sinceMs) spans = [{ status, fromMs: sinceMs, offset }];
     else spans.push({ status, fromMs: Math.max(atMs, spans.at(-1)?.fromMs ?? sinceMs), offset });
   };
-  for (const [at, offset] of offsets.entries()) turn(statuses[at]!, timesMs[at]!, offset);
+  const pastMs = [...timesMs];
+  for (let at = pastMs.length - 2; at >= 0; at--) if (pastMs[at]! > untilMs) pastMs[at] = pastMs[at + 1]!;
+  for (const [at, offset] of offsets.entries()) turn(statuses[at]!, pastMs[at]!, offset);
   if (removedMs !== null && !isThere) turn('', removedMs, 0);
   if (restored !== null) turn(restored.status, restored.fromMs, restored.offset);
   if (spans[0]?.status === '') spans.shift();

@@ -205,3 +205,13 @@ test('a late outage counts at its own time, and periods without a leader are lis
   expect(answer.knownMs - answer.upMs).toBe(30_000);
   expect(answer.leaderless).toEqual([{ fromMs: leaderlessSinceMs, toMs: startMs + 61_000 }]);
 });
+
+test('an event from a leader whose clock was ahead does not hide later failures', async () => {
+  const harness = new FsmHarness();
+  harness.timeMs = startMs + 40 * 86_400_000;
+  harness.alive('web-1');
+  harness.timeMs = startMs + 1_799_000;
+  harness.failed('web-1');
+  const { upMs, knownMs } = await historyOf(harness)({});
+  expect(knownMs - upMs).toBe(1_800_000);
+});
