@@ -84,12 +84,19 @@ export async function loadConfig(request: LoadRequest, host: HostFacts = thisHos
 }
 
 /** Returns undefined if the file cannot be used. The other files are still checked, but no agent starts. */
-export function readTree({ path, text }: ConfigFile, problems: Problems): SourceObject | undefined {
+export function readTree(
+  { path, text, isInFolder }: ConfigFile,
+  problems: Problems,
+): SourceObject | undefined {
   const tree = parseConfigText(path, text, problems);
   if (tree === undefined) return undefined;
   const foreign = describeForeignFile(tree, topKeys);
   if (foreign === null) return normalized(tree, topKeys, problems);
-  problems.error(tree.at, [], foreign);
+  if (isInFolder && foreign.isUnrelated) {
+    problems.warning(tree.at, [], `${foreign.message}; it is skipped`);
+    return { ...tree, entries: new Map() };
+  }
+  problems.error(tree.at, [], foreign.message);
   return undefined;
 }
 

@@ -13,6 +13,8 @@ const readsMax = 5;
 export interface ConfigFile {
   readonly path: string;
   readonly text: string;
+  /** Only its folder was named, which may also have files of other programs. */
+  readonly isInFolder: boolean;
 }
 
 /**
@@ -48,7 +50,7 @@ async function readPath(path: string, problems: Problems): Promise<ConfigFile[]>
   const files: ConfigFile[] = [];
   for (const file of await filesOf(path, problems)) {
     const text = await readText(file, problems);
-    if (text !== undefined) files.push({ path: file, text });
+    if (text !== undefined) files.push({ path: file, text, isInFolder: file !== path });
   }
   return files;
 }

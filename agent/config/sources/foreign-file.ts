@@ -9,18 +9,26 @@ const checkKeys =
 /** Keys that a configuration and a service have. */
 const sharedKeys = /^(checks?|token)$/;
 
+interface ForeignFile {
+  readonly message: string;
+  /** It has no key of a configuration, so it can be skipped. */
+  readonly isUnrelated: boolean;
+}
+
 /**
  * What is wrong with a file whose top-level keys are not those of a configuration (`known`), or null. Null also
  * if most of the keys may be typing errors.
  */
-export function describeForeignFile(file: SourceObject, known: ReadonlySet<string>): string | null {
+export function describeForeignFile(file: SourceObject, known: ReadonlySet<string>): ForeignFile | null {
   const keys = [...file.entries.keys()].map((key) => key.toLowerCase());
   if (keys.some((key) => known.has(key) && !sharedKeys.test(key))) return null;
   if (keys.includes('name')) {
     const key = keys.some((name) => checkKeys.test(name)) ? 'check' : 'service';
-    return `this is a ${key} as in a request to the HTTP API: in a file, put it under the key "${key}"`;
+    const message = `this is a ${key} as in a request to the HTTP API: in a file, put it under the key "${key}"`;
+    return { message, isUnrelated: false };
   }
   const foreign = keys.filter((key) => !known.has(key) && suggest(key, known) === undefined);
   if (foreign.length * 2 <= keys.length) return null;
-  return `this is not a configuration file: it has keys such as "${[...file.entries.keys()][0]}"`;
+  const message = `this is not a configuration file: it has keys such as "${[...file.entries.keys()][0]}"`;
+  return { message, isUnrelated: !keys.some((key) => known.has(key)) };
 }

@@ -26,23 +26,30 @@ test.each([
   ]);
 });
 
-test('a file of another program gets one error, and the other files are still validated', async () => {
+test('a file of another program gets one warning, and the other files are still validated', async () => {
   const files = {
     'a.yaml': 'apiVersion: v1\nkind: Pod\nmetadata: {}\n',
     'b.hcl': 'key_prefix "" { policy = "read" }',
     'c.json': 'no JSON',
     'd.hcl': 'service { name = "web" }',
   };
-  const foreign = (key: string) => `this is not a configuration file: it has keys such as "${key}"`;
+  const foreign = (key: string) =>
+    `this is not a configuration file: it has keys such as "${key}"; it is skipped`;
   const { services, problems } = await load(files);
   expect(services).toEqual(['web']);
   expect(problems).toEqual([
-    `a.yaml:1:1: error: ${foreign('apiVersion')}`,
-    `b.hcl:1:1: error: ${foreign('key_prefix')}`,
+    `a.yaml:1:1: warning: ${foreign('apiVersion')}`,
+    `b.hcl:1:1: warning: ${foreign('key_prefix')}`,
     expect.stringMatching(/^c\.json:1:1: error: not valid JSON/),
   ]);
   // An agent must not start with a part of its configuration.
   expect((await load(files, false)).config).toBeNull();
+});
+
+test('an agent starts beside a file of another program, unless that file has checks', async () => {
+  const files = { 'a.yaml': 'apiVersion: v1\nkind: Pod\n', 'b.hcl': 'service { name = "web" }' };
+  expect((await load(files, false)).config?.services).toMatchObject([{ name: 'web' }]);
+  expect((await load({ 'a.yaml': `${files['a.yaml']}checks: []` }, false)).config).toBeNull();
 });
 
 test('a key that may be a typing error is reported as one', async () => {
