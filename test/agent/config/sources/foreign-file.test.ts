@@ -47,7 +47,10 @@ test('a file of another program gets one warning, and the other files are still 
 });
 
 test('an agent starts beside a file of another program, unless that file has checks', async () => {
-  const files = { 'a.yaml': 'apiVersion: v1\nkind: Pod\n', 'b.hcl': 'service { name = "web" }' };
+  const files = {
+    'a.yaml': 'apiVersion: v1\nkind: Pod\nmetadata: {}\n',
+    'b.hcl': 'service { name = "web" }',
+  };
   expect((await load(files, false)).config?.services).toMatchObject([{ name: 'web' }]);
   expect((await load({ 'a.yaml': `${files['a.yaml']}checks: []` }, false)).config).toBeNull();
 });
