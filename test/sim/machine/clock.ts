@@ -66,7 +66,14 @@ export class VirtualClock implements Clock {
   async settleFor(durationMs: number): Promise<void> {
     const endMs = this.#nowMs + durationMs;
     await turn();
-    await new Promise<void>((resolve, reject) => {
+    // A `process.nextTick` of the last timer may set another one. If that stayed behind, the clock would later go back to it.
+    do await this.#settleUntil(endMs);
+    while ((this.#heap.first?.dueMs ?? Number.POSITIVE_INFINITY) <= endMs);
+    this.#nowMs = Math.max(this.#nowMs, endMs);
+  }
+
+  #settleUntil(endMs: number): Promise<void> {
+    return new Promise<void>((resolve, reject) => {
       const next = () => {
         try {
           if (this.#runNext(endMs)) whenSettled(next);
@@ -77,7 +84,6 @@ export class VirtualClock implements Clock {
       };
       whenSettled(next);
     });
-    this.#nowMs = Math.max(this.#nowMs, endMs);
   }
 
   #runNext(endMs: number): boolean {
