@@ -20,7 +20,7 @@ test('every mutant matches its source file once and has a unique name', async ()
 test.each([
   ['two-votes-in-one-term', 'one vote a term'],
   ['no-deduplication', 'first answer'],
-  ['incident-not-saved', 'notified once'],
+  ['notices-out-of-order', 'notifications'],
   ['no-sync-after-connect', 'convergence'],
 ])('the simulator finds %s by the rule: %s', async (name, rule) => {
   const mutant = mutants.find((each) => each.name === name)!;
