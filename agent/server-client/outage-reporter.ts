@@ -25,6 +25,8 @@ interface SeenOutage extends Pick<NodeOutage, 'node' | 'nodeId' | 'state'> {
 /** Outages kept in memory, open or ended; the oldest are dropped first. */
 const outagesMax = 1_000;
 const outagesPerReport = 100;
+/** After a pause, this agent reads the start and the end of an old outage together. Its times are unknown, so it is not reported. */
+const outageMsMin = 100;
 /** The first delay gives the leader's own gossip time to notice that the node returned. */
 const retryMsMin = 2_000;
 const retryMsMax = 15_000;
@@ -58,7 +60,11 @@ export class OutageReporter {
       this.#open.set(node, { node, nodeId, state: kind, goneMs: clock.nowMs(), evidence });
       const [oldest] = this.#open.keys();
       if (this.#open.size > outagesMax) this.#open.delete(oldest!);
-    } else if (kind !== 'reaped' && outage?.nodeId === nodeId) {
+    } else if (
+      kind !== 'reaped' &&
+      outage?.nodeId === nodeId &&
+      clock.nowMs() - outage.goneMs >= outageMsMin
+    ) {
       this.#ended = [...this.#ended, { ...outage, returnedMs: clock.nowMs() }].slice(-outagesMax);
       this.#schedule();
     }
@@ -77,13 +83,15 @@ export class OutageReporter {
   async #report(): Promise<void> {
     const { clock, rpc } = this.#ports;
     const reported = this.#ended.slice(0, outagesPerReport);
-    const nowMs = clock.nowMs();
-    const outages: NodeOutage[] = reported.map(({ goneMs, returnedMs, ...outage }) => ({
-      ...outage,
-      goneAgoMs: Math.round(nowMs - goneMs),
-      returnedAgoMs: Math.round(nowMs - returnedMs),
-    }));
     try {
+      // A call may wait for a leader for seconds, and the ages in it would then be too small.
+      await rpc.call('leader.time', {});
+      const nowMs = clock.nowMs();
+      const outages: NodeOutage[] = reported.map(({ goneMs, returnedMs, ...outage }) => ({
+        ...outage,
+        goneAgoMs: Math.round(nowMs - goneMs),
+        returnedAgoMs: Math.round(nowMs - returnedMs),
+      }));
       await rpc.call('gossip.outages', { outages });
       this.#ended = this.#ended.filter((outage) => !reported.includes(outage));
       this.#retryMs = retryMsMin;

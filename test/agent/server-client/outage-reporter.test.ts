@@ -7,6 +7,8 @@ import { VirtualClock } from '../../sim/machine/clock.ts';
 
 let clock: VirtualClock;
 let hasLeader: boolean;
+/** Calls wait for it. */
+let election: Promise<void>;
 let reported: NodeOutage[][];
 /** Nodes for whose failure evidence was sent. */
 let evidenceFor: string[];
@@ -14,14 +16,16 @@ let evidenceFor: string[];
 beforeEach(() => {
   clock = new VirtualClock();
   hasLeader = true;
+  election = Promise.resolve();
   reported = [];
   evidenceFor = [];
 });
 
 function make(isServer = false) {
-  const call = async (_method: string, { outages }: { outages: NodeOutage[] }) => {
+  const call = async (method: string, { outages }: { outages: NodeOutage[] }) => {
     if (!hasLeader) throw new ExpectedError('NO_LEADER');
-    reported.push(outages);
+    await election;
+    if (method === 'gossip.outages') reported.push(outages);
     return {};
   };
   const notify = (_method: string, { node }: { node: string }) => void evidenceFor.push(node);
@@ -79,6 +83,7 @@ test('only servers report failures that another agent detected', async () => {
   for (const isServer of [false, true]) {
     const reporter = make(isServer);
     reporter.receive(changeOf('failed', 'web'));
+    await clock.settleFor(1_000);
     reporter.receive(changeOf('recovered', 'web'));
   }
   await clock.settleFor(5_000);
@@ -99,7 +104,10 @@ test('a server reports a node that left and joined again; a client agent does no
 
 test('a failed node that an operator declared as left has had one outage', async () => {
   const reporter = make(true);
-  for (const kind of ['failed', 'left', 'joined'] as const) reporter.receive(changeOf(kind, 'web'));
+  for (const kind of ['failed', 'left', 'joined'] as const) {
+    reporter.receive(changeOf(kind, 'web'));
+    await clock.settleFor(1_000);
+  }
   await clock.settleFor(5_000);
   expect(reported).toMatchObject([[{ node: 'web', state: 'failed' }]]);
 });
@@ -107,7 +115,26 @@ test('a failed node that an operator declared as left has had one outage', async
 test('a node that another one replaced under the same name has not returned', async () => {
   const reporter = make(true);
   reporter.receive(changeOf('failed', 'web'));
+  await clock.settleFor(1_000);
   reporter.receive(changeOf('recovered', 'web', null, 'another id'));
   await clock.settleFor(5_000);
+  expect(reported).toEqual([]);
+});
+
+test('the age of an outage includes the time in which its report waited for an election', async () => {
+  const reporter = make(true);
+  election = new Promise((resolve) => clock.after(9_000, resolve));
+  reporter.receive(changeOf('failed', 'web'));
+  await clock.settleFor(1_000);
+  reporter.receive(changeOf('recovered', 'web'));
+  await clock.settleFor(10_000);
+  expect(reported.flat()).toMatchObject([{ goneAgoMs: 9_000, returnedAgoMs: 8_000 }]);
+});
+
+test('an outage whose start and end arrive together after a pause is not reported', async () => {
+  const reporter = make(true);
+  reporter.receive(changeOf('failed', 'web'));
+  reporter.receive(changeOf('recovered', 'web'));
+  await clock.settleFor(10_000);
   expect(reported).toEqual([]);
 });
