@@ -7,6 +7,7 @@ import { readOnlyReason } from './access/read-only.ts';
 import type { ActiveRequests } from './active-requests.ts';
 import { readBody } from './body.ts';
 import { watchBody } from './body-timeout.ts';
+import { ConnectionBurst } from './connection-burst.ts';
 import { openApiRoutes } from './openapi/routes.ts';
 import { ApiRequest, decodePath, noBody, parseTarget, type RequestParts } from './request.ts';
 import { type ApiResponse, empty, type Headers, sendResponse, text } from './response.ts';
@@ -23,6 +24,7 @@ export interface Restrictions {
 }
 
 export class RequestHandler {
+  readonly burst = new ConnectionBurst();
   readonly #context: RouteContext;
   readonly #active: ActiveRequests;
   readonly #router: Router;
@@ -78,6 +80,7 @@ export class RequestHandler {
     const streams = route?.streams ?? false;
     watchBody(request, streams);
     const body = streams ? noBody : await readBody(request);
+    if (this.burst.ended !== null) await this.burst.ended;
     if (methods === undefined) {
       if (!rawPath.includes('//')) return { status: 404, headers: {} };
       return { status: 301, headers: { Location: rawPath.replaceAll(/\/{2,}/g, '/') + search } };

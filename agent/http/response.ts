@@ -72,7 +72,9 @@ export async function sendResponse(
   commonHeaders: Headers,
   pretty: boolean,
 ): Promise<void> {
-  const headers: Record<string, string> = { ...commonHeaders, Vary: 'Accept-Encoding', ...ownHeaders };
+  // In Node.js 20, adding keys to an object that begins with a spread is slow.
+  const headers: Record<string, string> = {};
+  Object.assign(headers, commonHeaders, { Vary: 'Accept-Encoding' }, ownHeaders);
   if (onSent !== undefined) response.once('close', onSent);
   if (write !== undefined) {
     response.writeHead(status, headers);

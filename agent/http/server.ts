@@ -64,6 +64,7 @@ export async function startHttp(
   limitConnections(server, () => context.config());
   const active = new ActiveRequests();
   const handler = new RequestHandler(context, active, restrictions);
+  server.on('connection', () => handler.burst.accepted());
   server.on('request', (request, response) => void handler.handle(request, response));
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => rejectRequest(error, socket as Socket));
   const endWebSockets = restrictions.statusPage

@@ -63,7 +63,7 @@ export class ProposalQueue {
       return;
     }
     for (const [i, waiting] of batch.entries()) {
-      this.#appended.set(placement.index + i, { ...waiting, term: placement.term });
+      this.#appended.set(placement.index + i, { term: placement.term, ...waiting });
     }
   }
 

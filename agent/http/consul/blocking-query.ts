@@ -63,7 +63,7 @@ export class CatalogReader {
     const rows = filterRows(request.access, query, answer.rows);
     const headers = readHeaders(answer, options.mode, request);
     if (rows === answer.rows || request.access.accessorId === anonymousId)
-      return { ...answer, rows, headers };
+      return { headers, ...answer, rows };
     return { ...answer, rows, headers: { ...headers, 'X-Consul-Results-Filtered-By-ACLs': 'true' } };
   }
 

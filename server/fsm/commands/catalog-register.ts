@@ -3,7 +3,6 @@
  * anything is written. On the node of an agent only services and checks are accepted, and the agent's next anti-entropy run
  * removes those that it does not have.
  */
-import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { Body, Change } from '../change.ts';
 import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
@@ -71,8 +70,7 @@ function registerNode(change: Change, node: Register['node']): void {
     return;
   }
   if (!row.external || node.skipUpdate) return;
-  const next: NodeRow = {
-    ...row,
+  const next = {
     id: node.id === '' ? row.id : node.id,
     address: node.address,
     datacenter: node.datacenter,
@@ -85,7 +83,7 @@ function registerNode(change: Change, node: Register['node']): void {
     next.datacenter === row.datacenter &&
     sameTexts(next.taggedAddresses, row.taggedAddresses) &&
     sameTexts(next.meta, row.meta);
-  if (!isSame) catalog.putNode({ ...next, modifyIndex: change.index });
+  if (!isSame) catalog.putNode({ ...row, ...next, modifyIndex: change.index });
 }
 
 function enterNode(change: Change, node: Register['node']): void {

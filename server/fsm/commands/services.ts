@@ -1,20 +1,23 @@
 /** Writes rows of services and emits their events. Removing a service also removes its checks, with one event. */
 import { isDeepStrictEqual } from 'node:util';
-import type { OwnService, ServiceRow } from '../../../proto/schema/catalog.ts';
+import { type OwnService, ownService } from '../../../proto/schema/catalog.ts';
 import type { Change } from '../change.ts';
 import type { EventMeta } from './checks.ts';
+
+const ownKeys = ownService.keyof().options;
 
 /** Writes the row without an event. Returns true when it differed. */
 export function writeService(change: Change, node: string, service: OwnService): boolean {
   const before = change.catalog.service(node, service.id);
-  const row: ServiceRow = {
+  const isSame = (key: keyof OwnService) =>
+    before?.[key] === service[key] || isDeepStrictEqual(before?.[key], service[key]);
+  if (ownKeys.every(isSame)) return false;
+  change.catalog.putService({
     ...service,
     node,
     createIndex: before?.createIndex ?? change.index,
-    modifyIndex: before?.modifyIndex ?? change.index,
-  };
-  if (before !== undefined && isDeepStrictEqual(before, row)) return false;
-  change.catalog.putService({ ...row, modifyIndex: change.index });
+    modifyIndex: change.index,
+  });
   for (const check of change.catalog.checksOf(node)) {
     if (check.serviceId !== service.id) continue;
     const copy = { ...check, serviceName: service.name, serviceTags: service.tags };
