@@ -103,6 +103,15 @@ test('many concurrent writes without reads are checked quickly', () => {
   expect(checkRegister(history)).toBe('not linearizable');
 });
 
+test('many concurrent reads before a late write without an answer are decided', () => {
+  const history: History = [write('late', 1, null), write('a', 2, 3)];
+  for (let n = 0; n < 50; n++) history.push(read('a', 10 + n, 100 + n));
+  history.push(read('late', 200, 201));
+  expect(checkRegister(history)).toBe('linearizable');
+  history.push(read('a', 202, 203));
+  expect(checkRegister(history)).toBe('not linearizable');
+});
+
 /** Up to six operations on few values, with overlaps, lost answers and sometimes wrong results. */
 function randomHistory(random: SeededRandom): History {
   const count = random.int(2, 7);

@@ -15,6 +15,8 @@ export interface Operation<Action> {
 export interface Model<State, Action> {
   readonly initial: State;
   step(state: State, action: Action): State | undefined;
+  /** Whether the action changes no state. */
+  isRead(action: Action): boolean;
   /** Equal states have equal keys. */
   keyOf(state: State): string;
 }
@@ -62,7 +64,8 @@ export function checkHistory<State, Action>(
         open++;
       }
       unlift(last.call);
-      point = last.call.next;
+      // A read that is possible now may always come first. If no order follows it, there is none with the read at a later place.
+      point = model.isRead(history[operation]!.action) ? null : last.call.next;
       continue;
     }
     const { operation } = point;

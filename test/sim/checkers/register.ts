@@ -12,6 +12,7 @@ export const register: Model<string | null, RegisterAction> = {
     if (action.kind === 'write') return action.value;
     return action.value === state ? state : undefined;
   },
+  isRead: ({ kind }) => kind === 'read',
   keyOf: (state) => (state === null ? '-' : `=${state}`),
 };
 
