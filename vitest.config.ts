@@ -13,7 +13,9 @@ const realProcesses = 'test/e2e/**/*.test.ts';
 const longRounds = [
   'chaos/chaos',
   'cluster',
+  'copied-folder',
   'demo',
+  'live-output',
   'documents',
   'raft/kill-loop',
   'notifications',
@@ -27,6 +29,10 @@ const longRounds = [
   'user-events',
   'web-page',
 ].map((name) => `test/e2e/${name}.test.ts`);
+/** Other slow files, which also run only in CI. */
+const longSuites = ['agent/quiet', 'interop/gossip', 'interop/services', 'mutants/mutants'].map(
+  (name) => `test/${name}.test.ts`,
+);
 
 export default defineConfig({
   test: {
@@ -43,7 +49,7 @@ export default defineConfig({
         test: {
           name: 'suites',
           include: [suites],
-          exclude: [realProcesses],
+          exclude: [realProcesses, ...(process.env.ROLLCALL_LONG_ROUNDS ? [] : longSuites)],
           // Files of one worker share its modules: loading them for each file took more than half of the time.
           isolate: false,
           setupFiles: ['test/setup.ts'],

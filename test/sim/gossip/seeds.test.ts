@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { isLongRun } from '../servers/test-seeds.ts';
 import { repeatCommand, runGossipSeed } from './run-gossip.ts';
 
-const seeds = Array.from({ length: isLongRun ? 50 : 15 }, (_, index) => index + 1);
+const seeds = Array.from({ length: isLongRun ? 50 : 4 }, (_, index) => index + 1);
 
 test.each(seeds)('seed %i: the members converge after all faults', (seed) => {
   const options = { seed, nodes: 50, minutes: 1.75 };

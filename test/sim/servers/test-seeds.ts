@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { repeatServerRun, runServerSeed } from './run-servers.ts';
 
-/** CI runs more seeds, see `vitest.config.ts`. */
-export const isLongRun = Boolean(process.env.ROLLCALL_LONG_ROUNDS);
+/** CI runs more seeds with its first version of Node.js, see `.ci/run`. */
+export const isLongRun = Boolean(process.env.ROLLCALL_SIM_SEEDS);
 
 /** A safety phase of 12 virtual seconds: several elections, and frequent snapshots. */
-const short = { count: isLongRun ? 200 : 50, minutes: 0.2 };
+const short = { count: isLongRun ? 200 : 16, minutes: 0.2 };
 /** A safety phase of a virtual minute. `ROLLCALL_SIM_SEEDS` is the number of seeds, 100 in CI. */
-const full = { count: Number(process.env.ROLLCALL_SIM_SEEDS ?? 10), minutes: 1 };
+const full = { count: Number(process.env.ROLLCALL_SIM_SEEDS ?? 4), minutes: 1 };
 
 /** Every second seed, so that two test files run in parallel. */
 export function testEverySecondSeed(from: 1 | 2): void {
