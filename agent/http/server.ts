@@ -16,8 +16,9 @@ import { RequestHandler, type Restrictions } from './request-handler.ts';
 import { rejectRequest } from './response.ts';
 
 const headerBytesMax = 16 * 1024;
-/** Connections take at most 40 % of the file descriptors: checks, files and server RPC need some too. */
-const connectionsMax = Math.min(32_768, Math.floor(openFilesMax() * 0.4));
+/** File descriptors that remain for checks and files when the HTTP API and server RPC, which may take 40 %, are both at their limits. */
+const reservedFiles = Math.min(1_024, openFilesMax() * 0.2);
+const connectionsMax = Math.min(32_768, Math.floor(openFilesMax() * 0.6 - reservedFiles));
 /** For the headers of a request; `body-timeout.ts` limits the time for its body. */
 const headersTimeoutMs = 15_000;
 const keepAliveTimeoutMs = 120_000;
