@@ -162,14 +162,9 @@ export class Reconcile {
     }
     if (isUp(member)) this.#considerThere(member, row);
     else if (member.state === 'failed' && row.state === 'alive') {
-      this.#start(member.name, () => this.#fail(row));
+      this.#start(member.name, () => this.#fail(member, row));
     } else if (member.state === 'left' && row.state !== 'left') {
-      // A failed node cannot leave by itself: an operator removed it.
-      const cause = row.state === 'failed' ? 'operator' : 'leave';
-      const observed = cause === 'leave' ? this.#observedBeforeLeading(member) : {};
-      this.#start(row.name, () =>
-        this.#propose({ kind: 'node.left', v: 1, node: row.name, life: row.life, cause, ...observed }),
-      );
+      this.#start(row.name, () => this.#leave(member, row));
     } else this.#considerReap(row);
   }
 
@@ -178,7 +173,7 @@ export class Reconcile {
       this.#start(row.name, () => this.#replace(member, row));
     } else if (row.state !== 'alive' && isReachable(member)) {
       // A leaving member is not added again: a stopping server can become leader once more after its node has left.
-      this.#start(row.name, () => this.#enter(member, row));
+      this.#start(row.name, () => this.#rejoin(member, row));
     }
   }
 
@@ -233,21 +228,55 @@ export class Reconcile {
     await this.#enter(member, undefined);
   }
 
-  async #fail(row: NodeRow): Promise<void> {
+  /** This server's gossip may have missed an exit that an earlier leader saw. Then other members are asked first. */
+  async #rejoin(member: GossipMember, row: NodeRow): Promise<void> {
+    const { gossip, state } = this.#ports;
+    const [exitMs = 0] = state().nodeExits.get(row.name)?.endedMs ?? [];
+    if (member.id === row.id && member.sinceMs < Math.min(exitMs, this.#leading?.sinceMs ?? 0)) {
+      const reports = await gossip.ask([row.name]);
+      const own = gossip.member(row.name);
+      if (own === undefined || !isReachable(own) || reports.some((report) => !isUp(report))) {
+        this.#compareIn(retryMs);
+        return;
+      }
+    }
+    await this.#enter(member, row);
+  }
+
+  async #leave(member: GossipMember, row: NodeRow): Promise<void> {
+    if (isBeforeJoin(member, row) && (await this.#hasReturned(row))) return;
+    // A failed node cannot leave by itself: an operator removed it.
+    const cause = row.state === 'failed' ? 'operator' : 'leave';
+    const observed = cause === 'leave' ? this.#observedBeforeLeading(member, row) : {};
+    await this.#propose({ kind: 'node.left', v: 1, node: row.name, life: row.life, cause, ...observed });
+  }
+
+  /** Asks other members. If the node is up, they are asked again until this server's own gossip agrees with them. */
+  async #hasReturned({ name, id }: NodeRow): Promise<boolean> {
+    const { gossip } = this.#ports;
+    const views = [...(await gossip.ask([name])), gossip.member(name)];
+    const hasReturned = views.some((view) => view?.id === id && isUp(view));
+    if (hasReturned) this.#compareIn(retryMs);
+    return hasReturned;
+  }
+
+  async #fail(failed: GossipMember, row: NodeRow): Promise<void> {
+    if (isBeforeJoin(failed, row) && (await this.#hasReturned(row))) return;
     const report = await this.#evidence.wait(row.name, this.#limits.evidenceWaitMs, (it) => isAbout(row, it));
     // The node may have refuted the suspicion in the meantime. A node that our own gossip reports as alive is not marked as
     // failed.
     const member = this.#ports.gossip.member(row.name);
     if (member?.state !== 'failed') return;
     this.#evidence.forget(row.name);
-    const { observedMs } = this.#observedBeforeLeading(member);
+    const { observedMs } = this.#observedBeforeLeading(member, row);
     await this.#proposeFailed(row, report?.evidence ?? null, observedMs);
   }
 
   /** When the member failed or left, if that was before this server led: the event then has its own time. */
-  #observedBeforeLeading({ sinceMs }: GossipMember): { readonly observedMs?: number } {
+  #observedBeforeLeading(member: GossipMember, row: NodeRow): { readonly observedMs?: number } {
+    const { sinceMs } = member;
     const isEarlier = this.#leading !== null && sinceMs < this.#leading.sinceMs;
-    return isEarlier ? { observedMs: Math.round(sinceMs) } : {};
+    return isEarlier && !isBeforeJoin(member, row) ? { observedMs: Math.round(sinceMs) } : {};
   }
 
   #proposeFailed(row: NodeRow, evidence: unknown, observedMs?: number): Promise<void> {
@@ -299,6 +328,11 @@ export class Reconcile {
  */
 function isAbout(row: NodeRow, report: ReportedEvidence): boolean {
   return row.id === report.nodeId && report.incarnation >= row.incarnation;
+}
+
+/** Whether this server's gossip may have missed the last return of the node, for example during a pause. An earlier leader saw it. */
+function isBeforeJoin(member: GossipMember, row: NodeRow): boolean {
+  return row.state === 'alive' && (member.id !== row.id || member.incarnation < row.incarnation);
 }
 
 type Json = Extract<CommandBody, { kind: 'node.failed' }>['evidence'];

@@ -315,3 +315,33 @@ test('other members report failures that this leader did not see', async () => {
     ObservedAt: new Date(clock.wallMs() - 3_000 - 20_000).toISOString(),
   });
 });
+
+test.each(['failed', 'left'] as const)(
+  'a new leader that missed the return of a %s node asks other members and writes no event (system seed 6104)',
+  async (state) => {
+    const report = { name: 'web-1', id: 'id-web-1', agoMs: 0, from: 'web-2' };
+    harness.commit({ kind: 'node.alive', v: 1, identity: identityOf('web-1'), incarnation: 2 });
+    gossip.setMember('web-1', { state, incarnation: 1, sinceMs: 0 });
+    gossip.reports = [{ ...report, state: 'alive' }];
+    reconcile.start();
+    await clock.settleFor(10_000);
+    expect(proposed).toEqual([]);
+    gossip.reports = [{ ...report, state }];
+    await clock.settleFor(3_000);
+    expect(proposed).toEqual([`node.${state}`]);
+  },
+);
+
+test('a new leader that missed the failure of a node does not report it as recovered', async () => {
+  const report = { name: 'web-1', id: 'id-web-1', agoMs: 0, from: 'web-2' };
+  harness.alive('web-1');
+  harness.failed('web-1');
+  gossip.setMember('web-1', { sinceMs: 0 });
+  gossip.reports = [{ ...report, state: 'failed' }];
+  reconcile.start();
+  await clock.settleFor(10_000);
+  expect(proposed).toEqual([]);
+  gossip.reports = [{ ...report, state: 'alive' }];
+  await clock.settleFor(3_000);
+  expect(proposed).toEqual(['node.alive']);
+});
