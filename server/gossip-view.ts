@@ -15,8 +15,10 @@ export interface ServerTags {
 
 export interface GossipMember {
   readonly name: string;
-  /** Node id; '' for members that announce none, such as Consul agents. */
+  /** Node id; '' for members that announce none, such as Serf agents. */
   readonly id: string;
+  /** Agents of Consul and Serf take part in gossip only. Default: false. */
+  readonly isRollcall?: boolean;
   readonly host: string;
   readonly datacenter: string;
   readonly state: MemberState;

@@ -14,7 +14,7 @@ export interface StartPoolPorts {
   readonly folder: DataFolder;
   /** Last known servers. */
   readonly savedServers: readonly KnownServer[];
-  readonly nodeId: Pick<NodeIdCheck, 'ask'>;
+  readonly nodeId: Pick<NodeIdCheck, 'ask' | 'askSoon'>;
   readonly membership: Membership;
   readonly network: StreamNetwork;
   readonly clock: Clock;
@@ -55,7 +55,7 @@ export function startPool(ports: StartPoolPorts): ServerPool {
     connect: async (address, signal) => {
       const connection = await connectRpc(address, host, { signal });
       // Before the first journal record: the agent with a copied data directory would overwrite the services of the original.
-      await ports.nodeId.ask(connection);
+      if (!(await ports.nodeId.ask(connection))) ports.nodeId.askSoon();
       await adoptCluster(folder, connection.peer.clusterId);
       return connection;
     },

@@ -17,6 +17,7 @@ import type { Rpc } from '../../proto/rpc.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
 import { revisionBefore } from '../../proto/schema/journal-revision.ts';
 import { hashRows } from '../../proto/schema/rows-digest.ts';
+import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import type { LocalState } from '../local/local-state.ts';
 import type { Journal } from './journal.ts';
 
@@ -28,9 +29,6 @@ const retryMsMax = 15_000;
 const failuresBeforeWarning = 6;
 /** The comparison after a connection waits a random part of this, so that not all agents ask a new server at once. */
 const reconnectSpreadMs = 3_000;
-/** Least time between two comparisons in a small cluster; a random part of up to the same length is added. */
-export const compareIntervalMs = 60_000;
-const membersPerScale = 128;
 /** Delay of the next comparison after one that found a difference; doubled each time there is a difference again. */
 const verifyMs = 3_000;
 
@@ -261,9 +259,4 @@ export class AntiEntropy {
       this.#kick();
     });
   }
-}
-
-/** Factor for intervals, as in Consul: 1 up to 128 members, plus 1 for each doubling. */
-export function scaleFactor(members: number): number {
-  return members <= membersPerScale ? 1 : 1 + Math.ceil(Math.log2(members / membersPerScale));
 }

@@ -22,6 +22,7 @@ import { OutageWatch } from './outage-watch.ts';
 import { CommandLevelRaiser } from './raise-command-level.ts';
 import { Reconcile, type ReconcileLimits } from './reconcile.ts';
 import { Retention, type RetentionLimits } from './retention.ts';
+import { SyncWatch } from './sync-watch.ts';
 
 export interface LeaderTasksLimits {
   readonly reconcile?: Partial<ReconcileLimits>;
@@ -54,6 +55,7 @@ export interface LeaderTasksPorts {
 
 export class LeaderTasks {
   readonly reconcile: Reconcile;
+  readonly syncWatch: SyncWatch;
   readonly outages: MissedOutages;
   readonly autopilot: Autopilot;
   readonly cursors: CursorLeases;
@@ -78,6 +80,7 @@ export class LeaderTasks {
     const state = () => fsm.state;
     const elapsedMs = () => raftNode.elapsedMs;
     this.reconcile = new Reconcile({ ...common, datacenter, state, elapsedMs }, limits.reconcile);
+    this.syncWatch = new SyncWatch({ ...common, state });
     this.outages = new MissedOutages({ clock, state, propose: common.propose });
     this.autopilot = new Autopilot(
       {
@@ -163,6 +166,7 @@ export class LeaderTasks {
   #all() {
     return [
       this.reconcile,
+      this.syncWatch,
       this.outages,
       this.autopilot,
       this.commandLevel,

@@ -47,6 +47,7 @@ function seen(member: Member): GossipMember {
   return {
     name,
     id: tags.id ?? '',
+    isRollcall: tags.rc_gossip !== undefined,
     host: address.host,
     datacenter: tags.dc ?? '',
     state,

@@ -25,11 +25,13 @@ const compareParams = z.object({
 });
 
 export function journalMethods(context: MethodContext) {
+  const synced = ({ node }: AgentIdentity) => context.leaderTasks()?.syncWatch.synced(node);
   return {
     'journal.deliver': forOwnNode(
       onLeader(context, 'journal.deliver', 'idempotent', deliverParams, async (params, { raftNode }) => {
         await leaderTasksOf(context).reconcile.ensureNode(params.identity);
         const { revision } = await raftNode.propose({ kind: 'journal', v: 1, ...params });
+        if (revision >= (params.records[0]?.revision ?? 0)) synced(params.identity);
         return { revision };
       }),
     ),
@@ -43,7 +45,9 @@ export function journalMethods(context: MethodContext) {
         const row = catalog.node(identity.node);
         const isCurrent =
           row?.state === 'alive' && row.journalId === journalId && row.revision === revision && !row.external;
-        return { same: isCurrent && digest === digestOf(catalog, row) };
+        const same = isCurrent && digest === digestOf(catalog, row);
+        if (same) synced(identity);
+        return { same };
       }),
     ),
     'journal.compare': forOwnNode(
@@ -58,6 +62,7 @@ export function journalMethods(context: MethodContext) {
           throw new ExpectedError('BUSY', text);
         }
         const { repairs, revision } = await raftNode.propose({ kind: 'sync', v: 1, ...params });
+        synced(identity);
         return { repairs, revision };
       }),
     ),

@@ -1,13 +1,9 @@
 import { expect, test } from 'vitest';
-import {
-  AntiEntropy,
-  batchRecordsMax,
-  compareIntervalMs,
-  scaleFactor,
-} from '../../../agent/sync/anti-entropy.ts';
+import { AntiEntropy, batchRecordsMax } from '../../../agent/sync/anti-entropy.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
+import { compareIntervalMs, scaleFactor } from '../../../proto/sync-interval.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 

@@ -27,6 +27,8 @@ interface ListeningSocket extends Socket {
 }
 
 export class VirtualTcp {
+  /** Sites whose new connections a firewall drops. */
+  readonly blocked = new Set<string>();
   readonly #environment: ChannelEnvironment;
   readonly #listeners = new Map<string, ListeningSocket>();
 
@@ -71,7 +73,7 @@ export class VirtualTcp {
           client.process.deliver(run),
         );
       const connect = () => {
-        if (isSettled) return;
+        if (isSettled || this.blocked.has(client.site)) return;
         network.deliverAfter(client.site, to.host, network.streamDelayMs(), () => {
           const listening = this.#listeners.get(keyOf(to));
           if (listening === undefined) reply(() => fail('connection refused'));

@@ -52,7 +52,7 @@ export class WholeSystem {
   readonly timeline: string[] = [];
   readonly notifications = new NotificationsChecker(this.violations);
   readonly #receivers: SimReceivers;
-  readonly #tcp: VirtualTcp;
+  readonly tcp: VirtualTcp;
   readonly #configs: Configs;
   #sites = 0;
   #numbers = 0;
@@ -61,7 +61,7 @@ export class WholeSystem {
     this.random = new SeededRandom(seed);
     this.network = new VirtualNetwork(this.clock, this.random.fork('network'), perfectLink);
     this.#receivers = new SimReceivers(this.random.fork('receivers'), this.notifications);
-    this.#tcp = new VirtualTcp(this);
+    this.tcp = new VirtualTcp(this);
     this.#configs = configs;
     this.subscribers = Array.from(
       { length: subscribersCount },
@@ -97,7 +97,7 @@ export class WholeSystem {
       host: new SimHost(this, { name, site: this.newSite() }),
       clock: this.clock,
       network: this.network,
-      tcp: this.#tcp,
+      tcp: this.tcp,
       random: this.random.fork(name),
       config: isServer ? this.#configs.server : this.#configs.agent,
       logger: silent,

@@ -12,7 +12,7 @@ export interface SystemRunOptions {
   readonly seed: number | string;
   /** Number of servers. Default: 3 to 5, depending on the seed. */
   readonly nodes?: number;
-  /** Number of other hosts. Default: 10 to 20, depending on the seed. */
+  /** Number of other hosts. Default: 10 to 50, depending on the seed; mostly up to 20, which is faster. */
   readonly agents?: number;
   /** Virtual minutes. */
   readonly minutes: number;
@@ -47,7 +47,7 @@ const stableMs = 2_000;
 
 export async function runSystemSeed(options: SystemRunOptions): Promise<SystemRunResult> {
   const random = new SeededRandom(`size of ${options.seed}`);
-  const { nodes = random.pick([3, 3, 4, 5]), agents = random.int(10, 21) } = options;
+  const { nodes = random.pick([3, 3, 4, 5]), agents = agentCount(random) } = options;
   const system = await WholeSystem.create({ seed: options.seed, servers: nodes, agents });
   const onRejection = (error: unknown) => system.noteBug('unhandled rejection', error);
   process.on('unhandledRejection', onRejection);
@@ -56,6 +56,11 @@ export async function runSystemSeed(options: SystemRunOptions): Promise<SystemRu
   } finally {
     process.off('unhandledRejection', onRejection);
   }
+}
+
+function agentCount(random: SeededRandom): number {
+  const few = random.int(10, 21);
+  return random.chance(0.05) ? random.int(21, 51) : few;
 }
 
 /** The command that repeats a run. */

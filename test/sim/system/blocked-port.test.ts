@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { WholeSystem } from './cluster.ts';
+import { notConverged } from './convergence.ts';
+
+test('a host whose gossip works but whose RPC port is blocked has a warning until it syncs, and no other host has one', async () => {
+  const system = await WholeSystem.create({ seed: 'blocked', servers: 3, agents: 3 });
+  const events = () =>
+    system.referenceLog.events
+      .filter(({ Check }) => Check === '_agent_sync')
+      .map(({ Kind, Node, To }) => [Kind, Node, To]);
+  system.start();
+  await system.clock.settleFor(20_000);
+  const [blocked, dead] = system.hosts.slice(3);
+  dead!.end('kill');
+  system.tcp.blocked.add(blocked!.host.site);
+  blocked!.end('kill');
+  blocked!.start();
+  await system.clock.settleFor(170_000);
+  expect(events()).toEqual([['check.added', 'a1', 'warning']]);
+
+  await system.clock.settleFor(200_000);
+  system.tcp.blocked.clear();
+  await system.clock.settleFor(40_000);
+  expect(events().slice(1)).toEqual([['check.removed', 'a1', '']]);
+  expect(await notConverged(system)).toBe('');
+  expect(system.violations.list).toEqual([]);
+});
