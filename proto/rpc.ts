@@ -533,9 +533,12 @@ export interface RpcNotifications {
 export interface RpcStreams {
   /**
    * Returns the index of a query's result (`ReadMetadata.index`) whenever it is higher than `after` and than all
-   * indexes before. Ends with NO_LEADER when the server has lost the leader.
+   * indexes before. A small result is included as `answer`. Ends with NO_LEADER when the server has lost the leader.
    */
-  'catalog.indexes': { params: { query: CatalogQuery; after: number }; item: { index: number } };
+  'catalog.indexes': {
+    params: { query: CatalogQuery; after: number };
+    item: { index: number; answer?: RpcCalls['catalog.query']['answer'] };
+  };
   /** A snapshot of the current state from the leader, or with `stale` from any server. */
   'snapshot.save': {
     params: { stale: boolean };

@@ -179,7 +179,7 @@ test('invalid commands are rejected before they reach the Raft log', async () =>
   const send = (body: unknown) => write(cluster, server, body as CommandBody);
   await expect(send({ kind: 'leader.elected', v: 1 })).rejects.toMatchObject({ code: 'BAD_REQUEST' });
   await expect(send({ kind: 'node.failed', v: 1, node: 's1', life: 1, evidence: null })).rejects.toThrow(
-    /cannot be written over RPC/,
+    /^body.kind: /,
   );
   await expect(send({ ...register('db'), v: 2 })).rejects.toMatchObject({ code: 'BAD_REQUEST' });
   const huge = register('db', 'x'.repeat(600_000));

@@ -5,7 +5,7 @@
 import { isExpected } from '../../../proto/errors.ts';
 import { Notifier, sleep } from '../../../proto/notifier.ts';
 import type { Clock, Random, Timer } from '../../../proto/ports.ts';
-import type { CatalogQuery, Rpc } from '../../../proto/rpc.ts';
+import type { CatalogQuery, Rpc, RpcCalls } from '../../../proto/rpc.ts';
 
 /** A stream without waiting queries stays open for this time: a client that got an answer usually waits again. */
 const idleMs = 10_000;
@@ -14,11 +14,15 @@ const streamsMax = 1_000;
 /** After the stream has failed, the queries are repeated within this time, not all at once. */
 const retryMs = 500;
 
+export type CatalogAnswer = RpcCalls['catalog.query']['answer'];
+
 interface IndexStream {
   readonly changes: Notifier;
   readonly abort: AbortController;
   /** Newest index that the server has reported. */
   index: number;
+  /** The result with this index, if the server has sent it. */
+  answer?: CatalogAnswer | undefined;
   idleTimer: Timer | null;
 }
 
@@ -36,19 +40,20 @@ export class BlockingQueryWaiters {
 
   /**
    * `index` is that of the result which the caller has. Resolves when the result may have a higher one, after `waitMs`, or when `signal`
-   * aborts.
+   * aborts. Resolves to the newer result if the server has just sent it.
    */
   async waitForChange(
     query: CatalogQuery,
     index: number,
     waitMs: number,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<CatalogAnswer | undefined> {
     const key = JSON.stringify(query);
     const stream = this.#streams.get(key) ?? this.#start(key, query, index);
-    if (stream.index > index) return;
+    if (stream.index > index) return undefined;
     await stream.changes.wait(waitMs, signal);
     if (!stream.changes.hasWaiters) this.#closeLater(key, stream);
+    return stream.index > index ? stream.answer : undefined;
   }
 
   #start(key: string, query: CatalogQuery, index: number): IndexStream {
@@ -83,7 +88,8 @@ export class BlockingQueryWaiters {
     const { signal } = stream.abort;
     try {
       const indexes = this.#rpc.stream('catalog.indexes', { query, after: stream.index }, { signal });
-      for await (const { index } of indexes) {
+      for await (const { index, answer } of indexes) {
+        stream.answer = answer;
         stream.index = index;
         stream.changes.notify();
       }

@@ -6,20 +6,18 @@ import { anonymousId } from '../../../proto/acl/access.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/notifier.ts';
 import type { Clock, Random } from '../../../proto/ports.ts';
-import type { CatalogQuery, CatalogRows, ReadMetadata, ReadMode, RpcCalls } from '../../../proto/rpc.ts';
+import type { CatalogQuery, CatalogRows, ReadMetadata, ReadMode } from '../../../proto/rpc.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { filterRows } from '../../acl/filter-rows.ts';
 import { error500 } from '../consul-errors.ts';
 import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, type Headers, json } from '../response.ts';
-import { BlockingQueryWaiters } from './blocking-query-waiters.ts';
+import { BlockingQueryWaiters, type CatalogAnswer } from './blocking-query-waiters.ts';
 import { ResponseCache } from './response-cache.ts';
 
 /** Delay after a repeated query whose result has not changed. */
 const repeatMs = 100;
-
-export type CatalogAnswer = RpcCalls['catalog.query']['answer'];
 
 export interface ReadOptions {
   readonly mode: ReadMode;
@@ -146,8 +144,8 @@ export class CatalogReader {
     const endMs = clock.nowMs() + blockingWaitMs(request, random);
     let indexBefore = 0;
     let clientDigest: string | undefined;
+    let answer = await this.#query(query, options);
     for (;;) {
-      const answer = await this.#query(query, options);
       const leftMs = endMs - clock.nowMs();
       if (leftMs <= 0 || request.signal.aborted) return answer;
       if (BigInt(answer.index) === index) clientDigest ??= await digestOf?.(answer);
@@ -158,7 +156,10 @@ export class CatalogReader {
       // A stale read can be older than the last reported change: without a delay, it would be repeated all the time.
       if (answer.index === indexBefore) await sleep(clock, Math.min(leftMs, repeatMs), request.signal);
       indexBefore = answer.index;
-      await this.#waiters.waitForChange(query, answer.index, leftMs, request.signal);
+      const sent = await this.#waiters.waitForChange(query, answer.index, leftMs, request.signal);
+      // A change with a higher index than the leader's answer was committed during this request, so it may come from a follower.
+      const isUsable = sent?.knownLeader && options.mode !== 'consistent' && options.maxStaleMs === null;
+      answer = isUsable ? sent : await this.#query(query, options);
     }
   }
 }
@@ -227,7 +228,7 @@ export function readHeaders(metadata: ReadMetadata, mode: ReadMode, request: Api
   return {
     'X-Consul-Index': String(Math.max(1, metadata.index)),
     'X-Consul-KnownLeader': String(metadata.knownLeader),
-    'X-Consul-LastContact': String(Math.round(metadata.lastContactMs)),
+    'X-Consul-LastContact': mode === 'stale' ? String(Math.round(metadata.lastContactMs)) : '0',
     'X-Consul-Effective-Consistency': effectiveConsistency[mode],
     'X-Rollcall-Offset': String(metadata.offset),
     'X-Rollcall-Log': metadata.logId,

@@ -1,7 +1,7 @@
 /** Catalog queries, and writes that do not come from an agent's journal. */
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { CatalogQuery, RpcCalls, RpcPeer, RpcStreams } from '../../../proto/rpc.ts';
+import type { CatalogQuery, CatalogRows, RpcCalls, RpcPeer, RpcStreams } from '../../../proto/rpc.ts';
 import { commandBody } from '../../../proto/schema/command.ts';
 import { queryCatalog } from '../../catalog/query.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
@@ -31,21 +31,31 @@ const catalogQuery = z.union([
   anyQuery.extend({ of: z.literal('checksInState'), states: z.array(z.string()).max(10) }),
 ]) satisfies z.ZodType<CatalogQuery>;
 
-const queryParams = z.object({
-  query: catalogQuery,
-  mode: z.enum(['default', 'consistent', 'stale']),
-  maxStaleMs: z.number().nonnegative().nullable(),
-});
+const queryParams = z.compile(
+  z.object({
+    query: catalogQuery,
+    mode: z.enum(['default', 'consistent', 'stale']),
+    maxStaleMs: z.number().nonnegative().nullable(),
+  }),
+);
 
 const indexesParams = z.object({ query: catalogQuery, after: z.number().int().nonnegative() });
 
-const writeParams = z.object({
-  body: commandBody,
-  idempotencyKey: z.object({ client: z.string().max(256), key: z.string().min(1).max(256) }).nullable(),
-});
+type CommandSchema = (typeof commandBody.options)[number];
+const writableBodies = commandBody.options.filter(({ shape }) => writable.has(shape.kind.value));
+
+const writeParams = z.compile(
+  z.object({
+    body: z.discriminatedUnion('kind', writableBodies as [CommandSchema, ...CommandSchema[]]),
+    idempotencyKey: z.object({ client: z.string().max(256), key: z.string().min(1).max(256) }).nullable(),
+  }),
+);
 
 /** Maximum bytes of one registration, as Consul's limit for a value. */
 const writeBytesMax = 512 * 1024;
+
+/** Results up to this size are sent with their index, which saves two round trips. Agents fetch larger ones only if a client waits. */
+const streamedRowsMax = 200;
 
 export async function query(
   context: MethodContext,
@@ -76,14 +86,21 @@ export async function* indexes(
   signal: AbortSignal,
 ): AsyncGenerator<IndexStream['item'], void, undefined> {
   const { query, after } = validateParams(indexesParams, raw);
-  const { indexNotifier, raftNode } = consensusOf(context);
+  const consensus = consensusOf(context);
+  const { indexNotifier, raftNode } = consensus;
   // A server without a leader gets no changes, but another server may.
   let stopWatching = () => {};
   try {
-    yield* untilStopped(context, signal, (ended) => {
+    const changes = untilStopped(context, signal, (ended) => {
       stopWatching = onLeaderLost(raftNode, context.clock, holdMs, () => ended.abort());
       return indexNotifier.indexes(query, after, ended.signal);
     });
+    let isSmall = true;
+    for await (const change of changes) {
+      const answer: Query['answer'] | null = isSmall ? answerFrom(consensus, { query }) : null;
+      isSmall = answer !== null && rowCount(answer.rows) <= streamedRowsMax;
+      yield answer !== null && isSmall ? { index: answer.index, answer } : change;
+    }
   } finally {
     stopWatching();
   }
@@ -100,8 +117,6 @@ export function write(
     idempotency: params?.idempotencyKey == null ? 'notIdempotent' : 'idempotent',
     local: async (consensus) => {
       const { body, idempotencyKey } = validateParams(writeParams, params);
-      if (!writable.has(body.kind))
-        throw new ExpectedError('BAD_REQUEST', `${body.kind} cannot be written over RPC`);
       const { index, offset } = await consensus.raftNode.propose(body, idempotencyKey, writeBytesMax);
       return { index, offset };
     },
@@ -109,7 +124,14 @@ export function write(
   });
 }
 
-function answerFrom({ fsm, raftNode }: Consensus, { query: asked }: Query['params']): Query['answer'] {
+function rowCount({ nodes, services, checks }: CatalogRows): number {
+  return nodes.length + services.length + checks.length;
+}
+
+function answerFrom(
+  { fsm, raftNode }: Consensus,
+  { query: asked }: Pick<Query['params'], 'query'>,
+): Query['answer'] {
   const { catalog, events } = fsm.state;
   const { rows, index } = queryCatalog(catalog, asked);
   return {

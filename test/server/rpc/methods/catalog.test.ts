@@ -1,6 +1,11 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { CatalogReader } from '../../../../agent/http/consul/blocking-query.ts';
+import type { HttpContext } from '../../../../agent/http/context.ts';
+import { ApiRequest } from '../../../../agent/http/request.ts';
 import { type ExpectedError, isExpected } from '../../../../proto/errors.ts';
-import type { CatalogQuery, RpcPeer } from '../../../../proto/rpc.ts';
+import type { CatalogQuery, Rpc, RpcPeer } from '../../../../proto/rpc.ts';
+import { SeededRandom } from '../../../sim/machine/random.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
 
 const agent: RpcPeer = { nodeId: 'a', node: 'web-1', kind: 'agent', clusterId: '' };
@@ -47,4 +52,34 @@ test('every server reports new indexes; a server without a leader ends the strea
   await until(cluster, far.ended);
   expect(near.reported).toEqual([index, next]);
   expect([far.reported, unrelated.reported]).toEqual([[index, 'NO_LEADER'], ['NO_LEADER']]);
+});
+
+test.each([
+  { what: 'a small result from the index stream', params: '', nodes: 1, calls: 1 },
+  { what: 'a large result from another query', params: '', nodes: 200, calls: 2 },
+  { what: 'a consistent result from another query', params: '&consistent', nodes: 1, calls: 2 },
+])('a blocking query at a follower gets $what', async ({ params, nodes, calls }) => {
+  const cluster = new TestCluster('answers');
+  const leader = await cluster.grow(3);
+  await cluster.settle(1_000);
+  let after = 0;
+  for (let n = 0; n < nodes; n++) after = await register(cluster, leader, `db-${n}`);
+  const { rpc } = cluster.servers.find((server) => server !== leader)!;
+  const called: string[] = [];
+  const call: Rpc['call'] = (method, ...rest) => {
+    called.push(method);
+    return rpc.call(method, ...rest);
+  };
+  const context = { rpc: { ...rpc, call }, clock: cluster.clock, random: new SeededRandom(1), facts: {} };
+  const query = new URLSearchParams(`index=${after}${params}`);
+  const request = new ApiRequest({ query, headers: {}, makeSignal: () => new AbortController().signal });
+  const blocked = new CatalogReader(context as unknown as HttpContext).read(request, { of: 'nodes' });
+  await nextTurn();
+  await cluster.settle(200);
+  const index = await register(cluster, leader, 'new');
+  await nextTurn();
+  const { rows, headers } = await until(cluster, blocked);
+  expect(rows.nodes.map(({ name }) => name)).toContain('new');
+  expect(headers).toMatchObject({ 'X-Consul-Index': `${index}`, 'X-Consul-LastContact': '0' });
+  expect(called).toHaveLength(calls);
 });
