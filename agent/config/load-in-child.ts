@@ -20,6 +20,9 @@ export interface ChildResult extends LoadedConfig {
   readonly version: string;
 }
 
+/** The child runs too briefly to gain from garbage collection. */
+const childFlags = ['--min-semi-space-size=16'];
+
 /** Larger than the result for any configuration within the file size limits. */
 const answerBytesMax = 1024 * 1024 * 1024;
 
@@ -56,7 +59,7 @@ function checked({ version, config, problems }: ChildResult): LoadedConfig {
 function ask(program: string, request: LoadRequest): Promise<ChildResult | undefined> {
   return new Promise((resolve) => {
     const options = { encoding: 'buffer', maxBuffer: answerBytesMax } as const;
-    const started = execFile(process.execPath, [program], options, (error, stdout) => {
+    const started = execFile(process.execPath, [...childFlags, program], options, (error, stdout) => {
       resolve(error === null ? (deserialize(stdout) as ChildResult) : undefined);
     });
     // The child may exit before it has read everything (EPIPE); the result above reports the failure.

@@ -94,6 +94,8 @@ function startWorker(settings: GossipSettings): Thread {
   const heartbeats = new Int32Array(new SharedArrayBuffer(4));
   const worker = new Worker(new URL('../gossip-runtime/gossip-worker.js', import.meta.url), {
     workerData: { settings, heartbeats },
+    // Gossip creates little garbage. By default, V8 lets this space grow to 48 MiB.
+    resourceLimits: { maxYoungGenerationSizeMb: 3 },
   });
   // An error in the gossip thread is a bug, and the agent cannot run without gossip.
   worker.on('error', (error) => {

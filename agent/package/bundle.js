@@ -13,6 +13,9 @@ const options = {
   format: 'esm',
   target: 'node20.19',
   packages: 'external',
+  // V8 keeps the source in memory, with two bytes per character if one comment is not ASCII. Names remain for stack traces.
+  minifyWhitespace: true,
+  lineLimit: 120,
   outbase: '.',
   outdir: 'dist',
 };

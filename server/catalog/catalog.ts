@@ -141,7 +141,9 @@ export class Catalog {
   putCheck(row: CheckRow): void {
     const before = this.#checks.get(row.node, row.id);
     this.#checks.put(row);
-    if (before !== undefined) this.#checkChanged(before, row.modifyIndex);
+    const hadOtherTopics =
+      before !== undefined && (before.status !== row.status || before.serviceName !== row.serviceName);
+    if (hadOtherTopics) this.#checkChanged(before, row.modifyIndex);
     this.#checkChanged(row, row.modifyIndex);
   }
 

@@ -77,6 +77,8 @@ export const registerInput = z.strictObject({
   ...ignoredKeys,
 });
 
+const compiledRegisterInput = z.compile(registerInput);
+
 export const deregisterInput = z.strictObject({
   node: text,
   datacenter: text,
@@ -88,7 +90,7 @@ export const deregisterInput = z.strictObject({
 });
 
 export function parseRegister(request: ApiRequest, { facts, catalog }: RouteContext): Register {
-  const input = decodeBody(registerInput, parseJsonBody(request));
+  const input = decodeBody(compiledRegisterInput, parseJsonBody(request));
   const node = required(input.node, 'Must provide node');
   const skipUpdate = input.skip_node_update ?? false;
   if (!skipUpdate) required(input.address, 'Must provide address if SkipNodeUpdate is not set');
