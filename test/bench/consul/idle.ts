@@ -6,25 +6,34 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { childrenCpuMs, cpuMs, rssMiB } from '../support/figures.ts';
-import { alternate, printRatio, withClusters } from './cluster.ts';
+import { type Cluster, printRatio, withClusters } from './cluster.ts';
 
 const [agents = 3, seconds = 60] = process.argv.slice(2).map(Number);
 
-await withClusters(async (clusters) => {
-  const startMs = await alternate(clusters, agents, async (cluster) => {
+async function measure(cluster: Cluster) {
+  const startMs: number[] = [];
+  while (startMs.length < agents) {
     const { pid } = (await cluster.addClient()).program;
-    return cpuMs(pid) + childrenCpuMs(pid);
-  });
-  printRatio('CPU time until joined', ' ms', startMs);
-  const ofClients = (read: (pid: number) => number) =>
-    clusters.map(({ clients }) => clients.map(({ program }) => read(program.pid)));
+    startMs.push(cpuMs(pid) + childrenCpuMs(pid));
+  }
+  const pids = cluster.clients.map(({ program }) => program.pid);
   // Gossip about the joins ends, and the garbage of the start is collected.
   await pause(30_000);
-  const beforeMs = ofClients(cpuMs);
+  const beforeMs = pids.map((pid) => cpuMs(pid));
   await pause(seconds * 1_000);
-  const percents = ofClients(cpuMs).map((times, cluster) =>
-    times.map((ms, agent) => (ms - beforeMs[cluster]![agent]!) / (seconds * 10)),
-  );
-  printRatio('idle CPU time', ' %', percents);
-  printRatio('idle memory', ' MiB', ofClients(rssMiB));
+  const percents = pids.map((pid, at) => (cpuMs(pid) - beforeMs[at]!) / (seconds * 10));
+  return { startMs, percents, memory: pids.map((pid) => rssMiB(pid)) };
+}
+
+await withClusters(async (clusters) => {
+  const results: Array<Awaited<ReturnType<typeof measure>>> = [];
+  // One after the other: two clusters of a hundred agents would overload a small machine.
+  for (const cluster of clusters) {
+    results.push(await measure(cluster));
+    await cluster.stop();
+  }
+  const column = (key: 'startMs' | 'percents' | 'memory') => results.map((result) => result[key]);
+  printRatio('CPU time until joined', ' ms', column('startMs'));
+  printRatio('idle CPU time', ' %', column('percents'));
+  printRatio('idle memory', ' MiB', column('memory'));
 });
