@@ -37,8 +37,6 @@ export interface SystemRunResult {
   };
 }
 
-/** Maximum time until the system has converged. */
-const convergeMsMax = 30_000;
 const pollMs = 500;
 /** After this time, the timeline shows what is missing. */
 const slowMs = 10_000;
@@ -122,6 +120,8 @@ class SystemRun {
 
   async #converge(): Promise<void> {
     const { clock, violations } = this.#system;
+    // A member that has missed a broadcast learns it with the next push/pull. Above 32 members, its interval is twice as long.
+    const convergeMsMax = this.#system.hosts.length > 32 ? 60_000 : 30_000;
     const fromMs = clock.nowMs();
     let missing = '';
     let shown = '';
