@@ -146,9 +146,11 @@ export class AntiEntropy {
   }
 
   async #work(): Promise<void> {
+    // The journal reports the records of one flush one by one. A service that is sent before its checks would count as passing.
+    await Promise.resolve();
     try {
       while (!this.#stopped && this.#hasWork()) {
-        const records = this.#ports.journal.pending(batchRecordsMax);
+        const records = this.#nextBatch();
         if (records.length > 0) await this.#deliver(records);
         else await this.#compareDigests();
         this.#onSuccess();
@@ -157,6 +159,13 @@ export class AntiEntropy {
       if (!isExpected(error)) throw error;
       this.#onFailure(error);
     }
+  }
+
+  /** A full batch ends before its last service, whose checks may not have fitted. */
+  #nextBatch(): readonly JournalRecord[] {
+    const records = this.#ports.journal.pending(batchRecordsMax);
+    const lastService = records.findLastIndex(({ kind }) => kind === 'service.put');
+    return records.length === batchRecordsMax && lastService > 0 ? records.slice(0, lastService) : records;
   }
 
   async #deliver(records: readonly JournalRecord[]): Promise<void> {

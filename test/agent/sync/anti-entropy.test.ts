@@ -342,6 +342,7 @@ test('a response after `stop` does not change the journal', async () => {
   harness.sync.start();
   await harness.clock.settleFor(10);
   harness.append();
+  await Promise.resolve();
   harness.sync.stop();
   await harness.clock.settleFor(1_000);
   expect(harness.delivered).toEqual([1]);
@@ -358,4 +359,17 @@ test('an agent that cannot reach the servers logs one warning, but not in the fi
   expect(warnings()).toHaveLength(0);
   await harness.clock.settleFor(120_000);
   expect(warnings()).toHaveLength(1);
+});
+
+test.each([
+  { before: 0, batches: [3] },
+  { before: batchRecordsMax - 1, batches: [batchRecordsMax - 1, 3] },
+])('a service is in one batch with its checks: $batches', async ({ before, batches }) => {
+  const harness = new Harness();
+  harness.sync.start();
+  await harness.clock.settleFor(1);
+  harness.append(before + 3);
+  Object.assign(harness.records[before]!, { kind: 'service.put' });
+  await harness.clock.settleFor(1);
+  expect(harness.batches).toEqual(batches);
 });
