@@ -1,8 +1,10 @@
 /** `/v1/agent/monitor`: the log of this agent as it is written, in the format of Consul. */
 import type { ServerResponse } from 'node:http';
-import { ExpectedError } from '../../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { sleep } from '../../../proto/notifier.ts';
 import type { LogLevel } from '../../config/agent-config.ts';
 import type { LogRecord } from '../../logger.ts';
+import { authorize } from '../access/authorize.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, stream } from '../response.ts';
 import type { RouteContext, Routes } from '../route.ts';
@@ -10,6 +12,9 @@ import type { RouteContext, Routes } from '../route.ts';
 export const monitorRoutes = {
   'GET /v1/agent/monitor': { access: 'agent:read', handler: monitor },
 } satisfies Routes;
+
+/** How often the token of an open stream is checked again. */
+const recheckMs = 5_000;
 
 const levels = new Map<string, LogLevel>([
   ['trace', 'trace'],
@@ -21,7 +26,7 @@ const levels = new Map<string, LogLevel>([
 ]);
 
 /** With `?logjson`, each line is a JSON object. */
-function monitor(request: ApiRequest, { followLog }: RouteContext): ApiResponse {
+function monitor(request: ApiRequest, { followLog, clock, facts }: RouteContext): ApiResponse {
   const name = request.get('loglevel') || 'info';
   const level = levels.get(name.toLowerCase());
   if (level === undefined) throw new ExpectedError('BAD_REQUEST', `Bad request: Unknown log level: ${name}`);
@@ -29,11 +34,17 @@ function monitor(request: ApiRequest, { followLog }: RouteContext): ApiResponse 
   return stream({ 'Content-Type': 'text/plain; charset=utf-8' }, async (response) => {
     response.flushHeaders();
     const end = followLog(level, lineWriter(response, format));
-    await new Promise<void>((resolve) => {
-      if (request.signal.aborted) resolve();
-      request.signal.addEventListener('abort', () => resolve(), { once: true });
-    });
-    end();
+    try {
+      while (!request.signal.aborted) {
+        authorize('agent:read', request, { facts });
+        await sleep(clock, recheckMs, request.signal);
+        if (!request.signal.aborted) await request.renewAccess();
+      }
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+    } finally {
+      end();
+    }
     response.end();
   });
 }

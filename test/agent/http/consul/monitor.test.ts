@@ -1,5 +1,9 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { makeLogger } from '../../../../agent/logger.ts';
+import { Access, fullAccess } from '../../../../proto/acl/access.ts';
+import { Authorizer } from '../../../../proto/acl/authorizer.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { startApi } from '../harness.ts';
 
 /** An API whose agent logs nothing below `error`. */
@@ -37,4 +41,21 @@ test('an unknown level is rejected', async () => {
   const { api } = await start();
   const { status, text } = await api.request('/v1/agent/monitor?loglevel=loud');
   expect([status, text]).toEqual([400, 'Bad request: Unknown log level: loud']);
+});
+
+test.each([
+  ['is deleted', () => Promise.reject(new ExpectedError('TOKEN_UNKNOWN'))],
+  ['loses its right', async () => new Access(new Authorizer([], 'deny'), 'id', '')],
+])('the stream ends when its token %s', async (_name, accessOf) => {
+  const clock = new VirtualClock();
+  const acl = { accessOf: async () => fullAccess, secretFor: (given: string) => given };
+  const unfollow = vi.fn();
+  const api = await startApi({ clock, acl, followLog: () => unfollow });
+  const response = await fetch(api.url('/v1/agent/monitor'));
+  await clock.settleFor(6_000);
+  expect(unfollow).not.toHaveBeenCalled();
+  acl.accessOf = accessOf;
+  await clock.settleFor(6_000);
+  expect(unfollow).toHaveBeenCalledOnce();
+  expect([await response.text(), api.bugs]).toEqual(['', []]);
 });
