@@ -24,8 +24,8 @@ export interface ReadOptions {
   readonly maxStaleMs: number | null;
 }
 
-/** Returns a text that is equal for answers with equal responses. */
-type DigestOf = (answer: CatalogAnswer) => Promise<string>;
+/** Returns a text that is equal for answers with equal responses, or undefined if each new index counts as a change. */
+type DigestOf = (answer: CatalogAnswer) => Promise<string> | string | undefined;
 
 export class CatalogReader {
   readonly #context: HttpContext;
@@ -74,14 +74,15 @@ export class CatalogReader {
     query: CatalogQuery,
     toJson: (rows: CatalogRows) => unknown,
   ): Promise<ApiResponse> {
-    const digestOf: DigestOf = async (answer) => {
-      const makeValue = () => toJson(filterRows(request.access, query, answer.rows));
-      return (await this.#responses.get(cacheKey(request), this.#versionOf(answer), makeValue)).digest();
-    };
     const isCached = isCacheable(request);
-    // Only with a selection: some clients take a new index of `catalog/services` as the sign that any instance has changed.
-    const comparesBodies = isCached && selectionParams.some((name) => request.has(name));
-    const answer = await this.read(request, query, comparesBodies ? digestOf : undefined);
+    const answer = await this.read(request, query, (found) => {
+      // An empty list of checks gets a new index when its node or service is removed.
+      if (!isCached || !showsPart(request, query)) return isEmpty(found.rows) ? '' : undefined;
+      const makeValue = () => toJson(filterRows(request.access, query, found.rows));
+      return this.#responses
+        .get(cacheKey(request), this.#versionOf(found), makeValue)
+        .then((body) => body.digest());
+    });
     const { rows, headers } = answer;
     if (!isCached) return json(await toJson(rows), headers);
     const key = cacheKey(request);
@@ -150,8 +151,10 @@ export class CatalogReader {
       if (leftMs <= 0 || request.signal.aborted) return answer;
       if (BigInt(answer.index) === index) clientDigest ??= await digestOf?.(answer);
       if (BigInt(answer.index) > index) {
-        const isUnchanged = clientDigest !== undefined && clientDigest === (await digestOf?.(answer));
-        if (!isUnchanged) return answer;
+        if (clientDigest === undefined) return answer;
+        // The token may have got the right to read the changed rows.
+        await request.renewAccess();
+        if (clientDigest !== (await digestOf?.(answer))) return answer;
       }
       // A stale read can be older than the last reported change: without a delay, it would be repeated all the time.
       if (answer.index === indexBefore) await sleep(clock, Math.min(leftMs, repeatMs), request.signal);
@@ -172,6 +175,17 @@ const readParams: ReadonlySet<string> = new Set([
 /** Parameters that select a part of the rows. */
 const selectionParams = ['passing', 'tag', 'filter', 'node-meta'];
 const cachedParams: ReadonlySet<string> = new Set([...readParams, ...selectionParams, 'near']);
+
+/** Whether the response can stay the same although the rows of its query change. */
+function showsPart(request: ApiRequest, query: CatalogQuery): boolean {
+  if (selectionParams.some((name) => request.has(name))) return true;
+  // Some clients take a new index of `catalog/services` as the sign that any instance has changed.
+  return query.of !== 'services' && !request.access.readsAll;
+}
+
+function isEmpty({ nodes, services, checks }: CatalogRows): boolean {
+  return nodes.length + services.length + checks.length === 0;
+}
 
 /** With other parameters, the response may depend on more than the rows of its query. */
 function isCacheable({ query }: ApiRequest): boolean {

@@ -99,8 +99,8 @@ async function service(request: ApiRequest, context: RouteContext): Promise<ApiR
 
 /** An empty list: there is no service mesh, so no service has a proxy. */
 export async function noProxies(request: ApiRequest, { catalog }: RouteContext): Promise<ApiResponse> {
-  request.required('Missing service name');
-  const { headers } = await catalog.read(request, { of: 'services' });
+  const name = request.required('Missing service name');
+  const { headers } = await catalog.read(request, { of: 'instances', name }, () => '');
   return json([], headers);
 }
 
@@ -110,12 +110,13 @@ async function node(
   form: 'map' | 'list',
 ): Promise<ApiResponse> {
   const name = request.required('Missing node name');
-  const { rows, headers } = await catalog.read(request, { of: 'node', node: name });
-  const [row] = rows.nodes;
-  if (row === undefined) return json(form === 'map' ? null : { Node: null, Services: null }, headers);
-  const list = await applyFilter(request, catalog.clock, rows.services.map(shapeInstance), serviceFields);
-  const services = form === 'list' ? list : Object.fromEntries(list.map((own) => [own.ID, own]));
-  return json({ Node: shapeNode(row), Services: services }, headers);
+  return catalog.respond(request, { of: 'node', node: name }, async (rows) => {
+    const [row] = rows.nodes;
+    if (row === undefined) return form === 'map' ? null : { Node: null, Services: null };
+    const list = await applyFilter(request, catalog.clock, rows.services.map(shapeInstance), serviceFields);
+    const services = form === 'list' ? list : Object.fromEntries(list.map((own) => [own.ID, own]));
+    return { Node: shapeNode(row), Services: services };
+  });
 }
 
 export interface Instance {

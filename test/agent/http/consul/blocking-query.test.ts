@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
+import { parseRules } from '../../../../agent/acl/parse-rules.ts';
 import { CatalogReader } from '../../../../agent/http/consul/blocking-query.ts';
 import type { HttpContext } from '../../../../agent/http/context.ts';
 import { ApiRequest } from '../../../../agent/http/request.ts';
+import { Access } from '../../../../proto/acl/access.ts';
+import { Authorizer } from '../../../../proto/acl/authorizer.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { Clock } from '../../../../proto/ports.ts';
 import type { CatalogQuery } from '../../../../proto/rpc.ts';
@@ -114,6 +117,31 @@ test.each([
   await register({ NodeMeta: { rack: 'r1' } });
   expect((await blocked).text).toContain('"web"');
 });
+
+test.each([
+  ['health/checks/web?', 'web', ''],
+  ['catalog/node/ext?filter=Service==web', 'db', ''],
+  ['catalog/node/ext?', 'db', 'service "db" { policy = "deny" }'],
+])(
+  'a blocking query of %s continues when %s, which it does not show, is removed',
+  async (path, removed, rules) => {
+    const access = new Access(new Authorizer(parseRules(rules), 'allow'), 'id', rules);
+    const api = await startApi({ acl: { accessOf: () => access, secretFor: (given) => given } });
+    const register = (Service: string, fields = {}) =>
+      api.request('/v1/catalog/register', {
+        json: { Node: 'ext', Address: '10.0.0.1', Service: { Service }, ...fields },
+      });
+    await register(removed);
+    const index = (await api.request(`/v1/${path}`)).header('x-consul-index');
+    const blocked = api.request(`/v1/${path}&index=${index}`);
+    await expect.poll(() => api.server.watches).toHaveLength(1);
+    const queries = api.server.queries.length;
+    await api.request('/v1/catalog/deregister', { json: { Node: 'ext', ServiceID: removed } });
+    await expect.poll(() => api.server.queries.length).toBeGreaterThan(queries);
+    await register('web', { Check: { Name: 'up', ServiceID: 'web' } });
+    expect((await blocked).text).toContain('"web"');
+  },
+);
 
 test('a 64-bit index is compared exactly', async () => {
   const api = await startApi();
