@@ -1,8 +1,8 @@
 /** Converts configuration files, also those written for Consul, to YAML with the same meaning. */
 import { basename, extname } from 'node:path';
 import { stringify } from 'yaml';
-import { isDuration } from '../../proto/schema/definitions/decode.ts';
-import { checkInput } from '../../proto/schema/definitions.ts';
+import { isDuration, nameOf, unwrap } from '../../proto/schema/definitions/decode.ts';
+import { checkInput, serviceInput } from '../../proto/schema/definitions.ts';
 import { durationFromNanoseconds, formatDuration } from '../../proto/text/duration.ts';
 import { readTree } from './load.ts';
 import { type Problem, Problems } from './problems.ts';
@@ -28,43 +28,51 @@ export async function convertFiles(path: string): Promise<Conversion> {
   const problems = new Problems();
   const inputs = await readConfigFiles([path], problems);
   const files: ConvertedFile[] = [];
-  for (const input of inputs) {
-    const name = `${basename(input.path, extname(input.path))}.yaml`;
-    // Later files override earlier ones.
-    if (name <= (files.at(-1)?.name ?? '')) {
-      const at = { file: input.path, line: 0, column: 0 };
-      problems.error(at, [], `would no longer be read after the file before it as ${name}: rename it`);
-    }
+  for (const [index, input] of inputs.entries()) {
+    const name = yamlName(input);
+    const conflict = index === 0 ? null : nameConflict(inputs[index - 1]!, name);
+    if (conflict !== null)
+      problems.error({ file: input.path, line: 0, column: 0 }, [], `${conflict}: rename one of them`);
     const text = convert(input, problems);
     if (text !== undefined) files.push({ name, text });
   }
   return { files, problems: problems.sorted(inputs.map((input) => input.path)) };
 }
 
+function yamlName({ path }: ConfigFile): string {
+  return `${basename(path, extname(path))}.yaml`;
+}
+
+/** Later files override earlier ones, so the new names must have the same order. */
+function nameConflict(previous: ConfigFile, name: string): string | null {
+  const other = basename(previous.path);
+  if (name === yamlName(previous)) return `this file and ${other} would both become ${name}`;
+  return name < yamlName(previous)
+    ? `this file is read after ${other}, but ${name} would be read before it`
+    : null;
+}
+
 function convert(file: ConfigFile, problems: Problems): string | undefined {
   const tree = readTree(file, problems);
   if (tree === undefined || /\.ya?ml$/.test(file.path)) return tree && file.text;
   const plain = toPlain(tree) as Record<string, unknown>;
-  for (const key of ['checks', 'services']) {
-    if (key in plain) plain[key] = withUnits(plain[key]);
-  }
+  if ('checks' in plain) plain.checks = inYamlForm(checkInput.array(), plain.checks);
+  if ('services' in plain) plain.services = inYamlForm(serviceInput.array(), plain.services);
   return Object.keys(plain).length === 0 ? '' : stringify(plain, { lineWidth: 0 });
 }
 
-const durationKeys = new Set(
-  Object.entries(checkInput.shape).flatMap(([key, schema]) =>
-    isDuration(schema) ? [key.replaceAll('_', '')] : [],
-  ),
-);
-
-/** In JSON, a duration may be a number of nanoseconds. */
-function withUnits(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withUnits);
+/** Writes the keys as the schema does, and durations with a unit: in JSON they may be numbers of nanoseconds. */
+function inYamlForm(schema: unknown, value: unknown): unknown {
+  if (typeof value === 'number' && isDuration(schema)) return formatDuration(durationFromNanoseconds(value));
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => {
-      const isDuration = typeof item === 'number' && durationKeys.has(key.toLowerCase().replaceAll('_', ''));
-      return [key, isDuration ? formatDuration(durationFromNanoseconds(item)) : withUnits(item)];
-    }),
-  );
+  const { shape, element, valueType } = unwrap(schema) ?? {};
+  if (Array.isArray(value)) return value.map((item) => inYamlForm(element, item));
+  const converted = new Map<string, unknown>();
+  for (const [key, item] of Object.entries(value)) {
+    const name = (shape && nameOf(shape, key)) ?? key;
+    // A key in two spellings keeps both, so that `rollcall validate` reports it.
+    const isTaken = converted.has(name) || Object.hasOwn(value, name);
+    converted.set(isTaken ? key : name, inYamlForm(shape?.[name] ?? valueType, item));
+  }
+  return Object.fromEntries(converted);
 }

@@ -252,7 +252,7 @@ function capital(word: string): string {
 }
 
 /** The schema key for a key of the input. */
-function nameOf(shape: Readonly<Record<string, unknown>>, key: string): string | undefined {
+export function nameOf(shape: Readonly<Record<string, unknown>>, key: string): string | undefined {
   const known = index(shape);
   return known.get(key) ?? known.get(key.toLowerCase());
 }
@@ -285,7 +285,7 @@ interface Inside {
   readonly in?: unknown;
 }
 
-function unwrap(schema: unknown): Inside | null {
+export function unwrap(schema: unknown): Inside | null {
   let inner = inside(schema);
   while (inner?.type === 'optional' || inner?.type === 'pipe') {
     inner = inside(inner.type === 'pipe' ? inner.in : inner.innerType);

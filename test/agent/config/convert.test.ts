@@ -101,7 +101,7 @@ test('a number of nanoseconds gets a unit, and YAML is not changed', async () =>
   put('b.yaml', '# comment\nserver: true\n');
   put('c.hcl', '# nothing\n');
   expect((await convertFiles(folder)).files).toEqual([
-    { name: 'a.yaml', text: 'services:\n  - Name: a\n    Check:\n      TTL: 15s\n' },
+    { name: 'a.yaml', text: 'services:\n  - name: a\n    check:\n      ttl: 15s\n' },
     { name: 'b.yaml', text: '# comment\nserver: true\n' },
     { name: 'c.yaml', text: '' },
   ]);
@@ -110,8 +110,18 @@ test('a number of nanoseconds gets a unit, and YAML is not changed', async () =>
 test('a conversion that would change the order of the files is an error', async () => {
   put('a.hcl', 'server = true');
   put('a.json', '{"server": false}');
+  put('a.local.json', '{}');
   const { problems } = await convertFiles(folder);
   expect(problems.map(formatProblem)).toEqual([
-    `${folder}/a.json: error: would no longer be read after the file before it as a.yaml: rename it`,
+    `${folder}/a.json: error: this file and a.hcl would both become a.yaml: rename one of them`,
+    `${folder}/a.local.json: error: this file is read after a.json, but a.local.yaml would be read before it: rename one of them`,
   ]);
+});
+
+test('keys get the spelling of the reference, except free, unknown and repeated ones', async () => {
+  const service = { EnableTagOverride: true, Meta: { Name: 'a' }, Odd: 1, Port: 1, port: 2 };
+  const { files } = await convertFiles(put('a.json', JSON.stringify({ service })));
+  expect(files[0]?.text).toBe(
+    'services:\n  - enable_tag_override: true\n    meta:\n      Name: a\n    Odd: 1\n    Port: 1\n    port: 2\n',
+  );
 });
