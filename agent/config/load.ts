@@ -17,11 +17,11 @@ import { normalized } from './sources/consul-spelling.ts';
 import { resolveRefs } from './sources/env-and-file-refs.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
 import { type AgentFlags, flagLayer } from './sources/flags.ts';
-import { describeForeignFile } from './sources/foreign-file.ts';
+import { describeForeignFile, isForeignText } from './sources/foreign-file.ts';
 import { type HostFacts, thisHost } from './sources/host-addresses.ts';
 import { mergeLayers } from './sources/merge.ts';
 import { parseConfigText } from './sources/parse.ts';
-import type { SourceObject } from './sources/source-tree.ts';
+import { map, type SourceObject } from './sources/source-tree.ts';
 import { validateSettings } from './validate.ts';
 
 export interface LoadRequest {
@@ -88,7 +88,14 @@ export function readTree(
   { path, text, isInFolder }: ConfigFile,
   problems: Problems,
 ): SourceObject | undefined {
-  const tree = parseConfigText(path, text, problems);
+  const syntax = new Problems();
+  const tree = parseConfigText(path, text, syntax);
+  if (syntax.failed && isInFolder && isForeignText(text, topKeys)) {
+    const at = { file: path, line: 1, column: 1 };
+    problems.warning(at, [], 'this file cannot be parsed and has no key of a configuration; it is skipped');
+    return map([], at);
+  }
+  problems.addAll(syntax);
   if (tree === undefined) return undefined;
   const foreign = describeForeignFile(tree, topKeys);
   if (foreign === null) return normalized(tree, topKeys, problems);

@@ -32,3 +32,16 @@ export function describeForeignFile(file: SourceObject, known: ReadonlySet<strin
   const message = `this is not a configuration file: it has keys such as "${[...file.entries.keys()][0]}"`;
   return { message, isUnrelated: !keys.some((key) => known.has(key)) };
 }
+
+/**
+ * Whether a text that cannot be parsed belongs to another program. Its structure is unknown, so one word of a configuration anywhere in it is
+ * enough for false. Kubernetes has such words too (`ports`), so in a manifest only the words at the start of a line count.
+ */
+export function isForeignText(text: string, known: ReadonlySet<string>): boolean {
+  const lower = text.toLowerCase().replace(/^[ \t]*(#|\/\/).*/gm, '');
+  const [, firstKey] = /^\W*(\w+)"?[ \t]*(?:[:={]|"\w)/.exec(lower) ?? [];
+  const isManifest = /^apiVersion:/m.test(text) && /^kind:/m.test(text);
+  if (!isManifest && (firstKey === undefined || suggest(firstKey, known) !== undefined)) return false;
+  const words = lower.match(isManifest ? /^\w+/gm : /\w+/g) ?? [];
+  return !words.some((word) => known.has(word) || word === 'name' || checkKeys.test(word));
+}

@@ -60,3 +60,25 @@ test('a key that may be a typing error is reported as one', async () => {
     'a.yaml:1:1: error: nod_name: is not a known key (did you mean "node_name"?)',
   ]);
 });
+
+test.each([
+  ['a.yaml', 'apiVersion: v1\nkind: Service\nspec:\n  ports: []\n---\nkind: Pod\n'],
+  ['a.yaml', 'Resources:\n  Bucket: !Ref other\n'],
+  ['a.json', '{\n  // comment\n  "compilerOptions": {},\n}'],
+  ['a.hcl', 'variable "region" { type = list(string) }'],
+])('%s of another program is skipped although it cannot be parsed: %j', async (name, text) => {
+  const { config, problems } = await load({ [name]: text, 'b.hcl': 'service { name = "web" }' }, false);
+  expect(config?.services).toMatchObject([{ name: 'web' }]);
+  expect(problems).toEqual([expect.stringMatching(/warning: this file cannot be parsed/)]);
+});
+
+test.each([
+  ['a.json', '{"comment": "x" "ACL": {"enabled": true}}'],
+  ['a.json', '{"servi'],
+  ['a.json', '\0\0\0'],
+  ['a.hcl', '# note: x\nencrpyt = "abc'],
+  ['a.yaml', '- id: disk\n  ttl: 5s\n'],
+  ['a.yaml', 'apiVersion: v1\nkind: Pod\n---\nchecks: []\n'],
+])('a broken %s that may be a configuration is an error: %j', async (name, text) => {
+  expect((await load({ [name]: text }, false)).config).toBeNull();
+});
