@@ -139,7 +139,12 @@ export class Consensus {
       },
       limits,
     );
-    const history = new History({ source: events, clock, state: () => fsm.state });
+    const history = new History({
+      source: events,
+      clock,
+      state: () => fsm.state,
+      elapsedMs: () => raftNode.elapsedMs,
+    });
     const parts = { identity, fsm, events, storage, snapshots, snapshotter, raftNode, history };
     return new Consensus({ ...parts, indexNotifier });
   }

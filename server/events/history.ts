@@ -4,6 +4,7 @@ import type { Clock } from '../../proto/ports.ts';
 import type { HistoryAnswer, HistoryQuery, HistorySpan, ServiceHistoryAnswer } from '../../proto/rpc.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';
+import { type HourMark, hourMs } from '../fsm/state.ts';
 import { availabilityNow, availabilityOverTime, instancesOf } from './availability.ts';
 import { HistoryIndex, type HistorySource, type Timeline } from './history-index.ts';
 
@@ -21,9 +22,11 @@ const unknownStatuses = new Set(['', 'pending']);
 export interface HistoryPorts {
   readonly source: HistorySource;
   readonly clock: Clock;
+  /** Time of the cluster. */
+  elapsedMs(): number;
   state(): {
     readonly catalog: Catalog;
-    readonly events: { readonly gaps: readonly Gap[] };
+    readonly events: { readonly gaps: readonly Gap[]; readonly hours: readonly HourMark[] };
   };
 }
 
@@ -94,12 +97,34 @@ export class History {
     const present = this.#present(query);
     const timeline = this.#index.timeline(query.node, query.check);
     const restored = this.#restored(timeline, present);
+    const timesMs = timeline === undefined ? [] : this.#possibleTimes(timeline, untilMs);
     const spans =
       timeline === undefined || timeline.offsets.length === 0
         ? unchanged(timeline?.before ?? present?.status ?? '', present?.sinceMs ?? knownMs, query.sinceMs)
-        : spansOf(timeline, present !== null, restored, knownMs, { fromMs: query.sinceMs, untilMs });
-    const statusSinceMs = restored?.fromMs ?? timeline?.timesMs.at(-1) ?? present?.sinceMs ?? null;
+        : spansOf({ ...timeline, timesMs }, present !== null, restored, knownMs, {
+            fromMs: query.sinceMs,
+            untilMs,
+          });
+    const statusSinceMs = restored?.fromMs ?? timesMs.at(-1) ?? present?.sinceMs ?? null;
     return { spans, present, statusSinceMs };
+  }
+
+  /**
+   * Corrects times from a clock that was ahead, which would hide all later changes. The time of the cluster tells how old an event is
+   * at least. An event with a later time gets the latest possible one, or that of the next change.
+   */
+  #possibleTimes({ offsets, timesMs }: Pick<Timeline, 'offsets' | 'timesMs'>, nowMs: number): number[] {
+    const { hours } = this.#ports.state().events;
+    const elapsedMs = this.#ports.elapsedMs();
+    const times = [...timesMs];
+    let hour = hours.length - 1;
+    for (let at = times.length - 1; at >= 0; at--) {
+      while (hour > 0 && hours[hour]!.offset > offsets[at]!) hour -= 1;
+      const ageMs = elapsedMs - (hours[hour]?.elapsedMs ?? elapsedMs) - hourMs;
+      const latestMs = nowMs - Math.max(0, ageMs);
+      if (times[at]! > latestMs) times[at] = Math.min(latestMs, times[at + 1] ?? latestMs);
+    }
+    return times;
   }
 
   /** Start of the known history; 0 when all events are stored. */
@@ -107,7 +132,9 @@ export class History {
     const { first } = this.#index;
     if (first === 1) return 0;
     const event = await this.#event(first);
-    return event === null ? 0 : Date.parse(event.Time);
+    if (event === null) return 0;
+    const change = { offsets: [first], timesMs: [Date.parse(event.Time)] };
+    return this.#possibleTimes(change, this.#ports.clock.wallMs())[0]!;
   }
 
   /** A restored snapshot changes the status without an event. The new status begins at the time of the gap. */
@@ -172,12 +199,9 @@ function unchanged(status: string, statusSinceMs: number, sinceMs: number): Span
   return status === '' ? [] : [{ status, fromMs: Math.max(sinceMs, statusSinceMs), offset: 0 }];
 }
 
-/**
- * Wrong clocks can produce times that go backwards or lie in the future. The order of the log counts, and a time in the future
- * becomes that of the next change: as the present, it would hide all later changes.
- */
+/** Wrong clocks can produce times that go backwards. The order of the log counts. */
 function spansOf(
-  timeline: Timeline,
+  timeline: Pick<Timeline, 'before' | 'offsets' | 'timesMs' | 'statuses' | 'removedMs'>,
   isThere: boolean,
   restored: Span | null,
   knownMs: number,
@@ -190,9 +214,7 @@ function spansOf(
     if (atMs <= sinceMs) spans = [{ status, fromMs: sinceMs, offset }];
     else spans.push({ status, fromMs: Math.max(atMs, spans.at(-1)?.fromMs ?? sinceMs), offset });
   };
-  const pastMs = [...timesMs];
-  for (let at = pastMs.length - 2; at >= 0; at--) if (pastMs[at]! > untilMs) pastMs[at] = pastMs[at + 1]!;
-  for (const [at, offset] of offsets.entries()) turn(statuses[at]!, pastMs[at]!, offset);
+  for (const [at, offset] of offsets.entries()) turn(statuses[at]!, timesMs[at]!, offset);
   if (removedMs !== null && !isThere) turn('', removedMs, 0);
   if (restored !== null) turn(restored.status, restored.fromMs, restored.offset);
   if (spans[0]?.status === '') spans.shift();

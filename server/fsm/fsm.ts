@@ -13,7 +13,7 @@ import { applyMembership } from './commands/servers.ts';
 import type { Gap } from './offset-gaps.ts';
 import type { ApplyResult, CommandResult } from './outcome.ts';
 import type { State } from './state.ts';
-import { emptyState } from './state.ts';
+import { emptyState, hourMs } from './state.ts';
 
 /** Result of applying one entry. */
 export interface Applied {
@@ -101,8 +101,6 @@ export class Fsm {
     return { result, events, trimmedTo: trimmedTo, gap };
   }
 }
-
-const hourMs = 60 * 60 * 1000;
 
 /** Records the first event of each hour, so that retention can tell how old events are. */
 function markHour({ events, elapsedMs }: State, event: HealthEvent | undefined): void {

@@ -33,6 +33,8 @@ export interface HourMark {
   readonly elapsedMs: number;
 }
 
+export const hourMs = 60 * 60 * 1000;
+
 /** A server of the committed Raft configuration. */
 export interface KnownServer {
   /** `host:port` of its RPC. */

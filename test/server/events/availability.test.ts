@@ -17,7 +17,12 @@ function addShop(harness: FsmHarness, node: string): void {
 async function read(harness: FsmHarness, name = 'shop') {
   const clock = new VirtualClock();
   clock.wallMs = () => startMs + 3_600_000;
-  const history = new History({ source: logOf(harness, 1), clock, state: () => harness.fsm.state });
+  const history = new History({
+    source: logOf(harness, 1),
+    clock,
+    elapsedMs: () => harness.elapsedMs,
+    state: () => harness.fsm.state,
+  });
   const { status, spans } = await history.readService(name, 0);
   return { status, past: spans.map((span) => span.status) };
 }

@@ -13,7 +13,7 @@ function historyOf(
   const clock = new VirtualClock();
   clock.wallMs = () => startMs + 3_600_000;
   const ports = { source: logOf(harness, first), clock, state: () => harness.fsm.state };
-  const history = new History(ports);
+  const history = new History({ ...ports, elapsedMs: () => harness.elapsedMs });
   return (query) => history.read({ node: 'web-1', check: '', sinceMs: 0, ...query });
 }
 
@@ -214,4 +214,19 @@ test('an event from a leader whose clock was ahead does not hide later failures'
   harness.failed('web-1');
   const { upMs, knownMs } = await historyOf(harness)({});
   expect(knownMs - upMs).toBe(1_800_000);
+});
+
+test('an event from a clock that was ahead hides no failure after its time has passed', async () => {
+  const harness = new FsmHarness();
+  const hourMs = 3_600_000;
+  // Three hours ahead.
+  harness.timeMs = startMs - 7 * hourMs;
+  harness.alive('web-1');
+  Object.assign(harness, { timeMs: startMs - 9 * hourMs, elapsedMs: hourMs });
+  harness.failed('web-1');
+  Object.assign(harness, { timeMs: startMs - 8 * hourMs, elapsedMs: 2 * hourMs });
+  harness.alive('web-1');
+  harness.elapsedMs = 11 * hourMs;
+  const { upMs, knownMs } = await historyOf(harness)({});
+  expect(knownMs - upMs).toBe(hourMs);
 });
