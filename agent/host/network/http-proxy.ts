@@ -67,10 +67,18 @@ function familyOf(address: string): 'ipv4' | 'ipv6' {
 }
 
 /** The header with the proxy's user and password, if its URL has them. */
-export function proxyHeaders({ username, password }: URL): Record<string, string> {
-  if (username === '') return {};
-  const credentials = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
-  return { 'Proxy-Authorization': `Basic ${Buffer.from(credentials).toString('base64')}` };
+export function proxyHeaders(proxy: URL): Record<string, string> {
+  const credentials = basicAuthorization(proxy);
+  return credentials === null ? {} : { 'Proxy-Authorization': credentials };
+}
+
+/** Header value for the user and password of a URL; null without both. They may have any bytes, not only UTF-8. */
+export function basicAuthorization({ username, password }: URL): string | null {
+  if (username === '' && password === '') return null;
+  const bytes = `${username}:${password}`.replace(/%([0-9a-f]{2})/gi, (_, hex) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+  return `Basic ${Buffer.from(bytes, 'latin1').toString('base64')}`;
 }
 
 /** Asks the proxy at the other end of `socket` to connect to `target` (`host:port`). Afterwards the socket leads there. */

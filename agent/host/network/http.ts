@@ -19,7 +19,13 @@ import { certificateOf } from './certificates.ts';
 import { connectTcp, connectUnix, startTls } from './connect.ts';
 import { unlessAborted, withinDeadline } from './deadline.ts';
 import { readBody } from './http-body.ts';
-import { openTunnel, type ProxyFor, proxyFromEnvironment, proxyHeaders } from './http-proxy.ts';
+import {
+  basicAuthorization,
+  openTunnel,
+  type ProxyFor,
+  proxyFromEnvironment,
+  proxyHeaders,
+} from './http-proxy.ts';
 import { Http1Reader } from './http1-reader.ts';
 import { joinHeaders, unlessClosed, withSession } from './http2.ts';
 import { networkError } from './network-error.ts';
@@ -156,9 +162,6 @@ async function exchangeHttp1(
   const usesProxy = proxy !== null && url.protocol === 'http:';
   const headers = [['Host', hostHeader(request, url)], ...requestHeaders(request, url)];
   if (usesProxy) headers.push(...Object.entries(proxyHeaders(proxy)));
-  if (request.body.length > 0 || /^(?:POST|PUT|PATCH)$/.test(request.method)) {
-    headers.push(['Content-Length', `${Buffer.byteLength(request.body)}`]);
-  }
   if (!hasHeader(request, 'connection')) headers.push(['Connection', 'close']);
   const requestLine = `${request.method} ${usesProxy ? url.origin : ''}${url.pathname}${url.search} HTTP/1.1`;
   const lines = [requestLine, ...headers.map(([name, value]) => `${name}: ${value}`), '', ''];
@@ -227,13 +230,16 @@ function requestHeaders(request: HttpRequest, url: URL): Array<readonly [name: s
   const headers = request.headers.filter(
     ([name]) => !/^(?:host|content-length|transfer-encoding|trailer)$/i.test(name),
   );
-  if (url.username !== '' && !hasHeader(request, 'authorization')) {
-    const credentials = `${decodeURIComponent(url.username)}:${decodeURIComponent(url.password)}`;
-    headers.push(['Authorization', `Basic ${Buffer.from(credentials).toString('base64')}`]);
+  const credentials = basicAuthorization(url);
+  if (credentials !== null && !hasHeader(request, 'authorization'))
+    headers.push(['Authorization', credentials]);
+  if (request.body.length > 0 || /^(?:POST|PUT|PATCH)$/.test(request.method)) {
+    headers.push(['Content-Length', `${Buffer.byteLength(request.body)}`]);
   }
   // Go's client sends it, and some servers respond differently without it.
   if (request.method !== 'HEAD' && !hasHeader(request, 'accept-encoding') && !hasHeader(request, 'range')) {
     headers.push(['Accept-Encoding', 'gzip']);
   }
-  return headers;
+  // Values are sent as UTF-8. Both protocols write each character as one byte.
+  return headers.map(([name, value]) => [name, Buffer.from(value).toString('latin1')]);
 }

@@ -52,7 +52,7 @@ export const http = checkTypeSchema({
     for (const [name, value] of headers) {
       if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(name))
         refuse('header', `"${name}" is not a valid header name`);
-      if (/[^\t\x20-\x7e\x80-\xff]/.test(value)) refuse('header', `the value of ${name} cannot be sent`);
+      if (/[^\t\x20-\x7e\x80-\uffff]/.test(value)) refuse('header', `the value of ${name} cannot be sent`);
     }
     return {
       url,

@@ -306,3 +306,32 @@ test('requests do not leak file descriptors', async () => {
   await new Promise((resolve) => setTimeout(resolve, 50));
   expect(readdirSync('/proc/self/fd').length).toBeLessThanOrEqual(before + 2);
 });
+
+test.each([
+  [':token', ':token'],
+  ['user:100%', 'user:100%'],
+  ['user:%E4', 'user:\xe4'],
+])('the credentials %s of a URL are sent', async (written, sent) => {
+  const port = await httpServer((request, response) => response.end(request.headers.authorization));
+  const { body } = await get(`http://${written}@127.0.0.1:${port}/`);
+  expect(textOf(body)).toBe(`Basic ${btoa(sent)}`);
+});
+
+test('HTTP/1 and HTTP/2 send the length of the body, and headers as UTF-8', async () => {
+  const echo = (headers: Record<string, unknown>) =>
+    Buffer.from(`${headers['content-length']} ${headers['x-a']}`, 'latin1');
+  const http1 = await httpServer((request, response) => response.end(echo(request.headers)));
+  const http2 = await http2TlsServer('good', (stream, headers) => {
+    stream.respond({ ':status': 200 });
+    stream.resume().end(echo(headers));
+  });
+  for (const url of [at(http1), `https://localhost:${http2}/`]) {
+    const { body } = await get(url, {
+      tls: trustTestCa,
+      method: 'POST',
+      body: 'abc',
+      headers: [['X-A', 'ü€']],
+    });
+    expect(textOf(body)).toBe('3 ü€');
+  }
+});
