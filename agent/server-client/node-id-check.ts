@@ -5,7 +5,8 @@
  *     agent ──claim: node id, running for 3 s──▶ server ──▶ all other agents with this node id
  *           ◀────────── the agent that keeps the id, or null ────────────┘
  *
- * The agent that has been running longer keeps the id. A server that has started Raft always keeps it.
+ * The agent that has been running longer keeps the id. A server that has started Raft keeps it too. Of two such servers (one was
+ * paused while the other started), it is the one that the other servers are connected to.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
@@ -131,6 +132,12 @@ export class NodeIdCheck {
    * are `enough` of them, when all have been tried, or after 2 s. Rejects with NODE_ID_IN_USE.
    */
   async askServers(addresses: readonly Endpoint[], enough = Number.POSITIVE_INFINITY): Promise<number> {
+    // Two servers that run Raft with one id would both give it up if they asked each other, so the other servers are asked first.
+    const responses = this.#confirmed ? await this.#askAll(addresses, enough, true) : 0;
+    return responses > 0 ? responses : this.#askAll(addresses, enough, false);
+  }
+
+  async #askAll(addresses: readonly Endpoint[], enough: number, skipOwnId: boolean): Promise<number> {
     const abort = new AbortController();
     const signal = AbortSignal.any([abort.signal, this.#stop.signal]);
     let responses = 0;
@@ -140,7 +147,7 @@ export class NodeIdCheck {
     });
     const hasEnough = new Promise<void>((resolve, reject) => {
       const asked = addresses.map(async (address) => {
-        if (await this.#askAt(address, signal)) responses += 1;
+        if (await this.#askAt(address, skipOwnId, signal)) responses += 1;
         if (responses >= enough) resolve();
       });
       Promise.all(asked).then(() => resolve(), reject);
@@ -170,11 +177,13 @@ export class NodeIdCheck {
   }
 
   /** True when another server responded; false for no response, or one from this process. */
-  async #askAt(address: Endpoint, signal: AbortSignal): Promise<boolean> {
+  async #askAt(address: Endpoint, skipOwnId: boolean, signal: AbortSignal): Promise<boolean> {
     try {
       const connection = await connectRpc(address, this.#ports.rpcHost, { signal });
       try {
-        return (await this.ask(connection)) && connection.peer.nodeId !== this.#ports.nodeId;
+        const hasOwnId = connection.peer.nodeId === this.#ports.nodeId;
+        if (hasOwnId && skipOwnId) return false;
+        return (await this.ask(connection)) && !hasOwnId;
       } finally {
         void connection.close();
       }

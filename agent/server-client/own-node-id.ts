@@ -102,7 +102,7 @@ export class OwnNodeId {
   #onCopy(copy: NodeIdClaim): void {
     const { config, logger } = this.#ports;
     logger.warn(
-      `the agent ${copy.node} (${copy.address}) was started with a copy of the data directory of this agent; it will get a new node id`,
+      `the agent ${copy.node} (${copy.address}) has a copy of the data directory of this agent; one of the two will get a new node id`,
       { nodeId: copy.nodeId },
     );
     if (copy.node === config.nodeName) {

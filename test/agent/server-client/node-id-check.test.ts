@@ -55,9 +55,11 @@ class Cluster {
     call: ((_method: string, params: never) => claim(this.#context, params)) as Rpc['call'],
   };
 
-  /** A server at this address that answers claims. */
-  async listen(host: string, id = `id-${host}`): Promise<void> {
-    const handlers = { calls: { 'node.claim': (params: never) => claim(this.#context, params) } };
+  /** A server at this address that answers claims. With `only`, it is connected to no other agent. */
+  async listen(host: string, id = `id-${host}`, only?: TestAgent): Promise<void> {
+    const answer = async (params: Parameters<typeof claim>[1]) =>
+      only?.check.answer(params.claim) ?? claim(this.#context, params);
+    const handlers = { calls: { 'node.claim': answer } };
     const rpcHost = testHost({
       clock: this.clock,
       network: this.network,
@@ -247,4 +249,23 @@ test('the original keeps its id when its claim waits for a connection while the 
   };
   expect(await cluster.until(original.check.ask({ call }))).toBe(false);
   expect(original.holder).toBeNull();
+});
+
+test('of two servers that run Raft with one id, the one that the others are connected to keeps it', async () => {
+  const cluster = new Cluster();
+  const [paused, copy] = [cluster.start('s3'), cluster.start('s4')];
+  for (const server of [paused, copy]) {
+    await cluster.until(
+      server.check.confirm(
+        0,
+        () => [],
+        () => {},
+      ),
+    );
+    await cluster.listen(server.node, nodeId, server);
+  }
+  await cluster.listen('s1', 'id-s1', copy);
+  const addresses = ['s1', 's3', 's4'].map((host) => ({ host, port: 8300 }));
+  await cluster.until(Promise.allSettled([copy, paused].map(({ check }) => check.askServers(addresses))));
+  expect([paused.holder?.node, copy.holder]).toEqual(['s4', null]);
 });
