@@ -23,7 +23,7 @@ export const commandLevels: {
   /** The level that added each command kind. A kind without a line is a compile error. */
   readonly needed: Readonly<Record<CommandKind, number>>;
 } = {
-  supported: 2,
+  supported: 3,
   needed: {
     'node.alive': 1,
     'node.failed': 1,
@@ -58,5 +58,6 @@ export const commandLevels: {
     'acl.policy.put': 2,
     'acl.policy.delete': 2,
     'acl.bootstrap': 2,
+    'acl.token.store': 3,
   },
 };

@@ -65,6 +65,8 @@ export const aclToken = tokenInput.omit({ secretHash: true, policies: true, expi
   /** Unix milliseconds. */
   createdMs: z.number(),
   expiresMs: z.number().nullable(),
+  /** The same in the time of the cluster. The row is deleted when both times have passed. */
+  expiresElapsedMs: z.number().optional(),
   ...indexes,
 });
 export type AclToken = Readonly<z.infer<typeof aclToken>>;

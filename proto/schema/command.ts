@@ -227,6 +227,8 @@ export const commandBody = z.discriminatedUnion('kind', [
   /** Key of the links in notifications. Has no effect if there is one. */
   z.object({ kind: z.literal('notify.linkKey'), v: z.literal(1), key: z.string() }),
   ...aclCommands,
+  /** The leader writes it instead of `acl.token.put`, which deletes expired tokens by the wall clock alone. */
+  z.object({ kind: z.literal('acl.token.store'), v: z.literal(1), token: tokenInput, create: z.boolean() }),
 ]);
 export type CommandBody = z.infer<typeof commandBody>;
 export type CommandKind = CommandBody['kind'];

@@ -12,7 +12,7 @@ import type { CommandBody } from '../../proto/schema/command.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { IndexNotifier } from '../catalog/index-notifier.ts';
 import type { EventLog } from '../events/event-log.ts';
-import { levelOf } from '../fsm/command-level.ts';
+import { levelOf, upgradeCommand } from '../fsm/command-level.ts';
 import { ElapsedTime } from '../fsm/elapsed-time.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
 import type { CommandResult } from '../fsm/outcome.ts';
@@ -195,7 +195,12 @@ export class RaftNode {
       return Promise.reject(tooNew(body.kind, level));
     const timeMs = this.#ports.clock.wallMs();
     const recurringSilences = this.#recurringSilences.at(silences, timeMs);
-    const command = { body, idempotencyKey, timeMs, elapsedMs: this.#elapsed.ms };
+    const command = {
+      body: upgradeCommand(body, level),
+      idempotencyKey,
+      timeMs,
+      elapsedMs: this.#elapsed.ms,
+    };
     const outcome = this.#proposals.add(
       recurringSilences.length === 0 ? command : { ...command, recurringSilences },
       bytesMax,

@@ -1,12 +1,18 @@
 /** The command level that all servers of the cluster have agreed on; see `proto/version.ts`. */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { CommandKind } from '../../proto/schema/command.ts';
+import type { CommandBody, CommandKind } from '../../proto/schema/command.ts';
 import { commandLevels } from '../../proto/version.ts';
 import type { Body, Change } from './change.ts';
 import type { ApplyResult } from './outcome.ts';
 
 export function levelOf(kind: CommandKind): number {
   return commandLevels.needed[kind];
+}
+
+/** Replaces a command with its successor if all servers support that. */
+export function upgradeCommand(body: CommandBody, level: number): CommandBody {
+  const kind = 'acl.token.store';
+  return body.kind === 'acl.token.put' && level >= levelOf(kind) ? { ...body, kind } : body;
 }
 
 /** Throws PROTOCOL when the cluster uses a higher level than this server supports. `where` names the source in the error. */

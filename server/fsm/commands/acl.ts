@@ -60,6 +60,26 @@ export function applyTokenPut(change: Change, { token, create }: Body<'acl.token
   return {};
 }
 
+/** As `applyTokenPut`, but a leader whose wall clock is ahead deletes no valid tokens. */
+export function applyTokenStore(change: Change, { token, create }: Body<'acl.token.store'>): ApplyResult {
+  const { acl, elapsedMs } = change.state;
+  for (const row of [...acl.tokens.values()]) {
+    if (row.expiresMs === null || row.expiresMs > change.timeMs) continue;
+    const isReplaced = create && (row.accessorId === token.accessorId || row.secretHash === token.secretHash);
+    if (isReplaced || (row.expiresElapsedMs ?? 0) <= elapsedMs) removeToken(acl, row);
+  }
+  const before = acl.tokens.get(token.accessorId);
+  const isExpired = (before?.expiresMs ?? Number.POSITIVE_INFINITY) <= change.timeMs;
+  const error = tokenError(acl, token, isExpired ? undefined : before, create);
+  if (error !== null) return { error };
+  store(change, token, before);
+  const expiresElapsedMs =
+    token.expiresInMs === null ? before?.expiresElapsedMs : elapsedMs + token.expiresInMs;
+  if (expiresElapsedMs !== undefined)
+    putToken(acl, { ...acl.tokens.get(token.accessorId)!, expiresElapsedMs });
+  return {};
+}
+
 function tokenError(
   acl: AclState,
   { accessorId, secretHash, policies }: TokenInput,

@@ -9,7 +9,14 @@ import type { Body, Change } from '../change.ts';
 import { applyLevelRaise } from '../command-level.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { applyAcknowledge, applyLinkKey } from './acknowledgements.ts';
-import { applyBootstrap, applyPolicyDelete, applyPolicyPut, applyTokenDelete, applyTokenPut } from './acl.ts';
+import {
+  applyBootstrap,
+  applyPolicyDelete,
+  applyPolicyPut,
+  applyTokenDelete,
+  applyTokenPut,
+  applyTokenStore,
+} from './acl.ts';
 import { applyDeregister } from './catalog-deregister.ts';
 import { applyRegister } from './catalog-register.ts';
 import { applySync } from './full-sync.ts';
@@ -71,6 +78,7 @@ const appliers: { readonly [K in CommandKind]: Applier<K> } = {
   'outage.end': { version: 1, apply: applyOutageEnd },
   'notify.linkKey': { version: 1, apply: applyLinkKey },
   'acl.token.put': { version: 1, apply: applyTokenPut },
+  'acl.token.store': { version: 1, apply: applyTokenStore },
   'acl.token.delete': { version: 1, apply: applyTokenDelete },
   'acl.policy.put': { version: 1, apply: applyPolicyPut },
   'acl.policy.delete': { version: 1, apply: applyPolicyDelete },
