@@ -100,6 +100,8 @@ export interface Heartbeat extends Addressed {
 export interface HeartbeatResponse extends Addressed {
   readonly type: 'heartbeatResponse';
   readonly round: number;
+  /** End of the sender's log. Only set if it has lost entries that it had acknowledged. */
+  readonly lostAfter?: number;
 }
 
 /** Tells the receiver to fetch a snapshot. The content is transferred in chunks by RPC. */

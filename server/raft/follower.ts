@@ -118,10 +118,16 @@ function rejectAppend(state: RaftState, request: AppendRequest): void {
 }
 
 function handleHeartbeat(state: RaftState, { from, commit, round }: Heartbeat): void {
-  // The leader never sends more than this server acknowledged. If the entry is missing, this disk has lost it. Such a
-  // server must not commit it, but it can continue.
-  if (commit <= state.log.lastIndex) state.log.commitTo(commit);
-  state.send({ type: 'heartbeatResponse', to: from, round });
+  // The leader never sends more than this server acknowledged. If the entry is missing, this disk has lost it or
+  // is an older copy. The leader has to send it again.
+  const { lastIndex } = state.log;
+  if (commit <= lastIndex) state.log.commitTo(commit);
+  state.send({
+    type: 'heartbeatResponse',
+    to: from,
+    round,
+    ...(commit > lastIndex && { lostAfter: lastIndex }),
+  });
 }
 
 function handleSnapshotOffer(state: RaftState, offer: SnapshotOffer): void {

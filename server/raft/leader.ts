@@ -135,10 +135,15 @@ export function readIndex(state: RaftState, context: number, mode: 'index' | 'le
   else reads.postpone(context);
 }
 
-function handleHeartbeatResponse(state: RaftState, peer: Progress, { round }: HeartbeatResponse): void {
+function handleHeartbeatResponse(
+  state: RaftState,
+  peer: Progress,
+  { round, lostAfter }: HeartbeatResponse,
+): void {
   const leaderState = leaderStateOf(state);
   const { reads } = leaderState;
   peer.resume();
+  if (lostAfter !== undefined && lostAfter < peer.match) peer.reset();
   if (peer.match < state.log.lastIndex) peer.mayHaveLost = true;
   if (leaderState.transfer?.to === peer.id) sendTimeoutNow(state, leaderState);
   if (round <= peer.round || round > reads.round) return;

@@ -6,7 +6,7 @@
  *       │                                                   snapshot   only the offer of a snapshot
  *       └── failed or timed out ── snapshot ◀── the next entry was compacted (from either state)
  *
- * `match` never decreases. `next` is optimistic: a rejection lowers it, but never to `match` or below.
+ * Only `reset` lowers `match`. `next` is optimistic: a rejection lowers it, but never to `match` or below.
  */
 import { assert } from '../../../proto/assert.ts';
 import type { ServerId, SnapshotMeta } from '../../../proto/raft.ts';
@@ -80,6 +80,13 @@ export class Progress {
     this.#paused = false;
     this.pendingSnapshot = null;
     this.#inflight.clear();
+  }
+
+  /** The follower has lost entries that it had acknowledged. Its log is probed as after an election. */
+  reset(): void {
+    this.becomeProbe(this.match + 1);
+    this.match = 0;
+    this.sentCommit = 0;
   }
 
   becomeReplicate(): void {

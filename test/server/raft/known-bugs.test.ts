@@ -188,7 +188,7 @@ describe('servers that leave and return', () => {
     cluster.propose('x');
     cluster.add('c', null);
     cluster.run(30);
-    expect(cluster.get('c').status.commit).toBe(0);
+    expect(cluster.get('c').status.commit).toBe(cluster.leader.status.commit);
     expect(cluster.leader.id).toBe('a');
   });
 

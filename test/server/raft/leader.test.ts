@@ -311,3 +311,19 @@ describe('the leader ends the joint phase (4.3)', () => {
     expect(cluster.get('d').status.membership).toEqual(status.membership);
   });
 });
+
+test.each(['log', 'snapshot'])(
+  'a follower that returns with an older copy of its disk catches up from the %s',
+  (source) => {
+    const cluster = new Cluster(['a', 'b', 'c']);
+    cluster.electById('a');
+    const { disk } = cluster.get('c');
+    const copy = structuredClone({ ...disk });
+    cluster.propose('x', 'y');
+    if (source === 'snapshot') cluster.leader.compact();
+    Object.assign(disk, copy);
+    cluster.restart('c');
+    cluster.run(5);
+    expect(cluster.get('c').applied).toBe(cluster.leader.applied);
+  },
+);
