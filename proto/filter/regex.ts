@@ -17,6 +17,8 @@ const patternLengthMax = 1_000;
 const sizeMax = 500;
 /** Instructions × characters. At about 25 ns each in the worst case, this takes 100 ms. */
 const stepsMax = 4_000_000;
+/** Later characters have no upper and lower case. */
+const casedCodePointMax = 0x1e943;
 
 /** A limit shared by several patterns. */
 export class RegexEffort {
@@ -57,6 +59,7 @@ export function compileRegex(pattern: string, effort = new RegexEffort()): Regex
   }
   // A pattern that is far too large is not compiled, because compiling takes time too.
   if (roughSize(pattern) > 2 * sizeMax) effort.addPattern(sizeMax + 1);
+  effort.addPattern(unicodeSize(pattern));
   // Loaded on first use: most agents need no patterns, and it takes several MiB.
   const { RE2JS } = require('re2js') as typeof import('re2js');
   let compiled: import('re2js').RE2JS;
@@ -74,6 +77,20 @@ export function compileRegex(pattern: string, effort = new RegexEffort()): Regex
       return compiled.test(text);
     },
   };
+}
+
+/**
+ * A character class is one instruction, but some take long to compile: Unicode classes, and ranges with the flag `i`, for which
+ * the other case of each character is looked up.
+ */
+function unicodeSize(pattern: string): number {
+  let size = 2 * (pattern.match(/\\p/gi)?.length ?? 0);
+  if (!/\(\?[msU]*i/.test(pattern)) return size;
+  for (const [, hex, character] of pattern.matchAll(/-(?:\\x\{(\p{AHex}+)\}|\\?(\P{ASCII}))/gu)) {
+    const end = character?.codePointAt(0) ?? Number.parseInt(hex!, 16);
+    size += Math.ceil(Math.min(end, casedCodePointMax) / 1_000);
+  }
+  return size;
 }
 
 /** An escape, a character class, a repetition, or another character. */

@@ -49,3 +49,10 @@ test('the product of pattern size and text length is limited', () => {
   expect(regex.test('a'.repeat(4_096))).toBe(false);
   expect(() => regex.test('a'.repeat(10_000))).toThrow(/too large for a text of this length/);
 });
+
+test('Unicode classes and wide ranges that ignore case count for the size', () => {
+  for (const part of ['\\pL'.repeat(20), '[а-\\x{ffff}]', '[一-龥]']) {
+    expect(compileRegex(`(?i)${part}`).test('一'.repeat(20))).toBe(true);
+    expect(() => compileRegex(`(?i)${part.repeat(13)}`)).toThrow(/too large/);
+  }
+});
