@@ -12,3 +12,11 @@ export function findOpenFileError(error: unknown): string | undefined {
   }
   return undefined;
 }
+
+/** For `catch` after reading a file that may be missing. A file that cannot be opened because of the limit is not missing. */
+export function unlessOutOfFiles<T>(fallback: T): (error: unknown) => T {
+  return (error) => {
+    if (findOpenFileError(error) !== undefined) throw error;
+    return fallback;
+  };
+}

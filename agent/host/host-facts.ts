@@ -4,6 +4,7 @@ import { createReadStream } from 'node:fs';
 import { open, readFile, realpath, stat, statfs } from 'node:fs/promises';
 import os from 'node:os';
 import { pipeline } from 'node:stream/promises';
+import { unlessOutOfFiles } from '../../checks/open-file-limits.ts';
 import type { FileFacts, HostFacts } from '../../proto/check-ports.ts';
 import { hostMountProblem } from './mounts.ts';
 import type { HostProcesses } from './process/processes.ts';
@@ -89,7 +90,7 @@ async function group(name: string): Promise<number | null> {
 
 /** The first line whose field has this value, split into fields. */
 async function findEntry(path: string, field: number, value: string): Promise<string[] | undefined> {
-  const text = await readFile(path, 'utf8').catch(() => '');
+  const text = await readFile(path, 'utf8').catch(unlessOutOfFiles(''));
   const entries = text.split('\n').map((line) => line.split(':'));
   return entries.find((fields) => fields[field] === value);
 }

@@ -1,5 +1,6 @@
 /** Mounted file systems (proc_pid_mountinfo(5)), and whether they are what the host's configuration expects (fstab(5)). */
 import { readFile } from 'node:fs/promises';
+import { unlessOutOfFiles } from '../../checks/open-file-limits.ts';
 
 export interface Mount {
   /** Folder within the file system that is mounted. */
@@ -62,7 +63,7 @@ export function mountProblem(path: string, mountinfo: string, fstab: string): st
 /** Like `mountProblem` for this host; null on systems without these files. */
 export async function hostMountProblem(path: string): Promise<string | null> {
   const [mountinfo, fstab] = await Promise.all(
-    ['/proc/self/mountinfo', '/etc/fstab'].map((file) => readFile(file, 'utf8').catch(() => '')),
+    ['/proc/self/mountinfo', '/etc/fstab'].map((file) => readFile(file, 'utf8').catch(unlessOutOfFiles(''))),
   );
   return mountProblem(path, mountinfo!, fstab!);
 }

@@ -8,6 +8,7 @@ const built = (path: string) => fileURLToPath(new URL(`../../dist/${path}`, impo
 
 const program = `
   import { closeSync, openSync } from 'node:fs';
+  import { hostProcesses } from '${built('agent/host/process/processes.js')}';
   import { hostSpawner } from '${built('agent/host/process/spawner.js')}';
   import { loadSafely } from '${built('proto/open-files.js')}';
   const request = { argv: ['/bin/true'], env: {}, timeoutMs: 5000, killAfterMs: 100, outputBytesMax: 100 };
@@ -15,7 +16,8 @@ const program = `
   const run = async () => {
     const { exitCode, startError } = await hostSpawner().run(request);
     const module = await loadSafely(() => import('${built('proto/text/cron.js')}')).then(() => 'loaded', ({ code }) => code);
-    results.push([exitCode, startError ?? null, module]);
+    const processes = await hostProcesses().list().then(() => 'listed', ({ code }) => code);
+    results.push([exitCode, startError ?? null, module, processes]);
   };
   const held = [];
   try { for (;;) held.push(openSync('/dev/null')); } catch {}
@@ -36,7 +38,7 @@ test('programs and modules that could not be loaded without free file descriptor
   ];
   const { stdout } = await promisify(execFile)('/bin/sh', args);
   expect(JSON.parse(stdout)).toEqual([
-    [null, 'EMFILE', 'EMFILE'],
-    [0, null, 'loaded'],
+    [null, 'EMFILE', 'EMFILE', 'EMFILE'],
+    [0, null, 'loaded', 'listed'],
   ]);
 });

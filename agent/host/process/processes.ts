@@ -4,6 +4,7 @@
  */
 import { readFileSync, readlinkSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { unlessOutOfFiles } from '../../../checks/open-file-limits.ts';
 import type {
   ProcessFacts,
   RunningProcess,
@@ -25,8 +26,9 @@ export function hostProcesses(): HostProcesses {
     find: (prefix, members) => {
       const scan = scans.get(prefix) ?? new ScriptProcessScan(prefix);
       scans.set(prefix, scan);
-      const found = last.then(() => scan.find(members));
-      last = found.catch(() => {});
+      // A scan that runs out of file descriptors finds nothing; the next one tries again.
+      const found = last.then(() => scan.find(members)).catch(() => []);
+      last = found;
       return found;
     },
     kill: killProcess,
@@ -100,7 +102,7 @@ function killProcess({ pid, startTicks }: ProcessFacts): boolean {
 }
 
 async function processIds(): Promise<number[]> {
-  const names = await readdir('/proc').catch(() => []);
+  const names = await readdir('/proc').catch(unlessOutOfFiles([]));
   return names.filter((name) => /^\d+$/.test(name)).map(Number);
 }
 
@@ -125,7 +127,7 @@ function readProcLink(pid: number, link: 'exe' | 'cwd'): string | null {
 
 /** '' when the process has ended, and without permission. */
 function readProcFile(pid: number, file: string): Promise<string> {
-  return readFile(`/proc/${pid}/${file}`, 'latin1').catch(() => '');
+  return readFile(`/proc/${pid}/${file}`, 'latin1').catch(unlessOutOfFiles(''));
 }
 
 /** See proc_pid_stat(5). The name is in parentheses and may itself contain parentheses. */
