@@ -9,8 +9,6 @@ export interface ServerTags {
   readonly rpc: Endpoint;
   /** `bootstrap_expect`; 0: it never creates a cluster. */
   readonly expect: number;
-  /** Node id from which the data directory was copied. Default: none. */
-  readonly copyOf?: string;
 }
 
 export interface GossipMember {
@@ -19,6 +17,8 @@ export interface GossipMember {
   readonly id: string;
   /** Agents of Consul and Serf take part in gossip only. Default: false. */
   readonly isRollcall?: boolean;
+  /** Node id from which the data directory was copied. Default: none. */
+  readonly copyOf?: string | undefined;
   readonly host: string;
   readonly datacenter: string;
   readonly state: MemberState;

@@ -14,7 +14,7 @@ export interface LocalTags {
   readonly datacenter: string;
   /** RPC port and `bootstrap_expect` of a server; null for a client agent. */
   readonly server: { readonly port: number; readonly expect: number } | null;
-  /** Id of the server whose data directory was copied to this host. Default: none. */
+  /** Id of the node whose data directory was copied to this host. Default: none. */
   readonly copyOf?: string | undefined;
   /** HTTP port of a server, if other hosts can reach it: web pages link to it when their own agent is gone. Default: none. */
   readonly httpPort?: number | undefined;
@@ -43,7 +43,7 @@ export function localTags({
     acls: accessControl ? '1' : '0',
     rc_gossip: gossipLevel,
     ...(server === null ? {} : { rc_port: `${server.port}`, rc_expect: `${server.expect}` }),
-    ...(server === null || copyOf === undefined ? {} : { rc_copy_of: copyOf }),
+    ...(copyOf === undefined ? {} : { rc_copy_of: copyOf }),
     ...(server === null || httpPort === undefined ? {} : { rc_http: `${httpPort}` }),
   };
 }
@@ -51,8 +51,6 @@ export function localTags({
 export interface ServerTag {
   readonly rpc: Endpoint;
   readonly expect: number;
-  /** See `LocalTags`. */
-  readonly copyOf?: string;
 }
 
 /** Null for a member that is not a rollcall server. */
@@ -60,10 +58,8 @@ export function serverAddressFromTags(member: Member): ServerTag | null {
   const port = Number(member.tags.rc_port);
   if (!Number.isInteger(port) || port < 1 || port > 65_535) return null;
   const expect = Number(member.tags.rc_expect);
-  const { rc_copy_of: copyOf } = member.tags;
   return {
     rpc: { host: member.address.host, port },
     expect: Number.isInteger(expect) && expect > 0 ? expect : 0,
-    ...(copyOf === undefined ? {} : { copyOf }),
   };
 }

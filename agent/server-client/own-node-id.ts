@@ -9,7 +9,7 @@ import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { makeRpcHost, type StreamNetwork } from '../../server/rpc/client.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { ConflictingNode } from '../gossip/gossip-event.ts';
-import type { Membership } from '../gossip/membership.ts';
+import type { Member, Membership } from '../gossip/membership.ts';
 import { knownServers, type SavedServers } from './known-servers.ts';
 import { inUse, NodeIdCheck } from './node-id-check.ts';
 import type { ServerPool } from './server-pool.ts';
@@ -28,6 +28,9 @@ export interface OwnNodeIdPorts {
   /** An agent with the node id and the node name of this one was started. */
   onNameConflict(node: ConflictingNode): void;
 }
+
+/** Least time between two checks while gossip has another member with this node id. That agent may not be connected to a server yet. */
+const conflictIntervalMs = 3_000;
 
 export class OwnNodeId {
   readonly check: NodeIdCheck;
@@ -79,13 +82,17 @@ export class OwnNodeId {
     const { config, folder, random } = this.#ports;
     this.#membership = membership;
     const ask = () => (pool === null ? this.check.askServers(this.#addresses()) : this.check.ask(pool));
-    this.check.repeat(
-      ask,
-      () => compareIntervalMs * scaleFactor(membership.members().length) * (1 + random.unit()),
-    );
+    const hasOurId = (member: Member) =>
+      member.tags.id === folder.meta.nodeId && member.name !== config.nodeName && isReachable(member);
+    this.check.repeat(ask, () => {
+      const members = membership.members();
+      const intervalMs = members.some(hasOurId)
+        ? conflictIntervalMs
+        : compareIntervalMs * scaleFactor(members.length);
+      return intervalMs * (1 + random.unit());
+    });
     membership.onChange(({ member }) => {
-      const hasOurId = member.tags.id === folder.meta.nodeId && member.name !== config.nodeName;
-      if (hasOurId && isReachable(member)) this.check.askSoon();
+      if (hasOurId(member)) this.check.askSoon();
     });
   }
 

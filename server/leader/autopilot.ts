@@ -298,7 +298,7 @@ export class Autopilot {
    * original when that one is dead, or when an operator promotes it (`server.promote`).
    */
   #isCopyOfVoter(id: ServerId, voters: readonly ServerId[]): boolean {
-    const original = this.#memberOf(id)?.server?.copyOf;
+    const original = this.#memberOf(id)?.copyOf;
     if (original === undefined || !voters.includes(original)) return false;
     return !isOver(this.#deadSince.get(original), this.#limits.deadMs, this.#ports.clock.nowMs());
   }

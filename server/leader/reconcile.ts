@@ -4,7 +4,7 @@
  * since. A new leader compares all nodes at once and then every minute, so changes during an election are not
  * lost.
  */
-import { isExpected, messageOf } from '../../proto/errors.ts';
+import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Clock, Timer } from '../../proto/ports.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
@@ -112,8 +112,10 @@ export class Reconcile {
 
   /** Called when an agent sends its journal: creates or updates its row first, if gossip reports the agent as alive. */
   async ensureNode(identity: AgentIdentity): Promise<void> {
+    // Just after an election. The request is repeated, so that the events of checks follow the return of their node.
+    if (this.#leading === null) throw new ExpectedError('NO_LEADER');
     const member = this.#ports.gossip.member(identity.node);
-    if (this.#leading === null || member?.id !== identity.nodeId || !isUp(member)) return;
+    if (member?.id !== identity.nodeId || !isUp(member)) return;
     const row = this.#ports.state().catalog.node(identity.node);
     if (row !== undefined && (row.state === 'alive' || row.id !== identity.nodeId)) return;
     this.#consider(member);
@@ -222,9 +224,11 @@ export class Reconcile {
     await this.#propose({ kind: 'node.alive', v: 1, identity, incarnation: member.incarnation });
   }
 
-  /** The name now belongs to another node id, so the previous node has failed. */
+  /** The name now belongs to another node id, so the previous node has failed, unless its agent has given up a copied id. */
   async #replace(member: GossipMember, row: NodeRow): Promise<void> {
-    await this.#proposeFailed(row, { Reason: `node id ${member.id} took the name over` });
+    if (member.copyOf === row.id) {
+      await this.#propose({ kind: 'catalog.deregister', v: 1, node: row.name, serviceId: '', checkId: '' });
+    } else await this.#proposeFailed(row, { Reason: `node id ${member.id} took the name over` });
     await this.#enter(member, undefined);
   }
 
@@ -287,22 +291,22 @@ export class Reconcile {
 
   #start(node: string, act: () => Promise<void>): void {
     const before = this.#ports.gossip.member(node);
+    const id = this.#ports.state().catalog.node(node)?.id ?? '';
     const work = act().finally(() => {
       this.#busy.delete(node);
       const now = this.#ports.gossip.member(node);
       // Changes during the proposal were not handled. Without a change, a failed proposal waits for the next comparison.
       if (now !== undefined && (now.state !== before?.state || now.id !== before.id)) this.#consider(now);
-      this.#considerRenamed(node);
+      this.#considerRenamed(id);
     });
     this.#busy.set(node, work);
   }
 
-  /** When this node has failed or left, its node id is free for the member that uses it under another name. */
-  #considerRenamed(node: string): void {
-    const row = this.#ports.state().catalog.node(node);
-    const name = row === undefined || row.state === 'alive' ? undefined : this.#renamed.get(row.id);
-    if (row === undefined || name === undefined) return;
-    this.#renamed.delete(row.id);
+  /** When a node has failed, left or taken a new id, its id is free for the member that uses it under another name. */
+  #considerRenamed(id: string): void {
+    const name = this.#renamed.get(id);
+    if (name === undefined || this.#ports.state().catalog.nodeById(id)?.state === 'alive') return;
+    this.#renamed.delete(id);
     const member = this.#ports.gossip.member(name);
     if (member !== undefined) this.#consider(member);
   }

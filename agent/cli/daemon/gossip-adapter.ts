@@ -48,6 +48,7 @@ function seen(member: Member): GossipMember {
     name,
     id: tags.id ?? '',
     isRollcall: tags.rc_gossip !== undefined,
+    copyOf: tags.rc_copy_of,
     host: address.host,
     datacenter: tags.dc ?? '',
     state,

@@ -49,9 +49,8 @@ test('a server with a copied data directory does not vote while the original run
   const tellAll = () => {
     cluster.updateGossip();
     const member = copy.member();
-    const server = { ...member.server, copyOf: original.id };
     for (const each of cluster.servers)
-      if (each.isUp) each.gossip.setMember(copy.name, { ...member, server });
+      if (each.isUp) each.gossip.setMember(copy.name, { ...member, copyOf: original.id });
   };
   tellAll();
   await cluster.settle(30_000);

@@ -345,3 +345,19 @@ test('a new leader that missed the failure of a node does not report it as recov
   await clock.settleFor(3_000);
   expect(proposed).toEqual(['node.alive']);
 });
+
+test('an agent that gives up a copied node id has not failed, and the other agent gets the id (system seed 8021)', async () => {
+  harness.alive('web-1');
+  harness.newEvents();
+  gossip.setMember('web-1');
+  gossip.setMember('web-2', { id: 'id-web-1' });
+  reconcile.start();
+  gossip.setMember('web-1', { id: 'new', copyOf: 'id-web-1' });
+  await clock.settleFor(1_000);
+  expect(harness.newEvents()).toEqual(['node.reaped alive>', 'node.joined >alive', 'node.joined >alive']);
+  expect(harness.fsm.state.catalog.nodes().map(({ id }) => id)).toEqual(['new', 'id-web-1']);
+});
+
+test('a new leader accepts no journal before it has compared the nodes (system seed 8037)', async () => {
+  await expect(reconcile.ensureNode(identityOf('web-1'))).rejects.toMatchObject({ code: 'NO_LEADER' });
+});
