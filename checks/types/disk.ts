@@ -3,6 +3,7 @@ import type { HostFacts } from '../../proto/check-ports.ts';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/ports.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { findOpenFileError } from '../open-file-limits.ts';
 import { type CheckType, critical } from './check-type.ts';
 import { compareToThresholds, metric, sizeText } from './thresholds.ts';
 import { orNullAfter } from './timeout.ts';
@@ -24,7 +25,7 @@ export function diskCheck(facts: Pick<HostFacts, 'disk'>, clock: Clock): CheckTy
         const metrics = [metric('used', bytes, '%', thresholds), metric('inodes', inodes, '%', thresholds)];
         return compareToThresholds(Math.max(bytes, inodes), thresholds, output, metrics);
       } catch (error) {
-        return critical(`Disk ${path}: ${messageOf(error)}`);
+        return critical(`Disk ${path}: ${findOpenFileError(error) ?? messageOf(error)}`);
       }
     },
   };
