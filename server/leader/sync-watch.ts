@@ -8,6 +8,7 @@ import type { Logger } from '../../proto/logger.ts';
 import type { Clock, Timer } from '../../proto/ports.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
+import { agentSync } from '../../proto/schema/constants.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import type { State } from '../fsm/state.ts';
@@ -21,7 +22,6 @@ export interface SyncWatchPorts {
   propose(body: CommandBody): Promise<unknown>;
 }
 
-const checkId = '_agent_sync';
 const tickMs = 10_000;
 /** For the retries of an agent. */
 const graceMs = 30_000;
@@ -65,7 +65,7 @@ export class SyncWatch {
       if (!member.isRollcall || !isReachable(member) || row?.state !== 'alive' || row.external) continue;
       const remainingMs = (before.get(row.name) ?? timeoutMs) - tickMs;
       this.#remainingMs.set(row.name, remainingMs);
-      if (remainingMs < 0 && catalog.check(row.name, checkId) === undefined) void this.#report(row);
+      if (remainingMs < 0 && catalog.check(row.name, agentSync) === undefined) void this.#report(row);
     }
   }
 
@@ -73,7 +73,7 @@ export class SyncWatch {
     const { logger, propose } = this.#ports;
     const output = `The agent of ${name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
     const check = {
-      ...{ node: name, id: checkId, name: 'Agent sync', type: 'sync', output, definition: {} },
+      ...{ node: name, id: agentSync, name: 'Agent sync', type: 'sync', output, definition: {} },
       ...{ serviceId: '', serviceName: '', serviceTags: [] },
       notes:
         'Usual causes: the RPC port of the servers is blocked, or they reject the certificate or token of the agent.',
@@ -86,7 +86,7 @@ export class SyncWatch {
       logger.warn(`agent ${name} (${address}) is alive but does not sync with the servers`);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      logger.debug(`cannot add the check ${checkId} to ${name}: ${messageOf(error)}`);
+      logger.debug(`cannot add the check ${agentSync} to ${name}: ${messageOf(error)}`);
     }
   }
 }

@@ -1,6 +1,7 @@
 /** `notify` in the configuration of servers: routes, texts and the outage guard. The receivers have their own schema in `notify-receivers.ts`. */
 import { z } from 'zod';
 import { parseDuration } from '../../text/duration.ts';
+import { agentSync } from '../constants.ts';
 import { findTemplateError } from './placeholders.ts';
 import { type ReceiverConfig, receiverConfig } from './receivers.ts';
 
@@ -43,7 +44,7 @@ export interface NotifyConfig {
   /** Address of the web page, without a slash at the end; '' if there is none. */
   readonly pageUrl: string;
   readonly receivers: readonly ReceiverConfig[];
-  /** Without routes in the configuration: one that sends everything critical to all receivers. */
+  /** Without routes in the configuration: everything critical and `_agent_sync` go to all receivers. */
   readonly routes: readonly RouteConfig[];
   readonly templates: { readonly title?: string; readonly text?: string };
   readonly outage: OutageConfig;
@@ -143,7 +144,7 @@ export const notifySchema = z
     routes: z
       .array(route)
       .describe(
-        'Which receivers get which problems. Each receiver gets a problem by the first route that names it. Default: everything critical to all receivers.',
+        'Which receivers get which problems. Each receiver gets a problem by the first route that names it. Default: everything critical and `_agent_sync` to all receivers.',
       ),
     templates: z
       .strictObject({
@@ -178,10 +179,15 @@ type Route = z.infer<typeof route>;
 export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const { receivers = [], outage = {}, heartbeat } = settings;
   const all = receivers.map(({ name }) => name);
+  const defaultRoutes = [
+    { receiver: all, match: { severity: 'critical' as const } },
+    // This warning hides all critical checks of its host, and often many hosts have it at once.
+    { receiver: all, match: { check: agentSync }, group: 'check' },
+  ];
   return {
     pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),
     receivers,
-    routes: (settings.routes ?? [{ receiver: all, match: { severity: 'critical' as const } }]).map(routeOf),
+    routes: (settings.routes ?? defaultRoutes).map(routeOf),
     templates: definedOnly(settings.templates ?? {}),
     outage: {
       share: Number.parseInt(outage.share ?? '30%', 10) / 100,

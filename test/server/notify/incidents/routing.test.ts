@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { notifyConfigOf, notifySchema } from '../../../../proto/schema/notify/settings.ts';
+import { Routing } from '../../../../server/notify/incidents/routing.ts';
+
+test('without routes, the only warning that is notified is `_agent_sync`', () => {
+  const receivers = [{ name: 'ops', type: 'webhook', url: 'https://example.com/' }];
+  const routing = new Routing(notifyConfigOf(notifySchema.parse({ receivers })));
+  const node = {
+    node: 'web-1',
+    datacenter: 'dc1',
+    service: '',
+    serviceName: '',
+    tags: [],
+    labels: {},
+    meta: {},
+  };
+  const isNotified = (check: string) =>
+    routing.targets({ ...node, check, checkName: '' }, 'warning').has('ops');
+  expect(['disk', '_agent_sync'].filter(isNotified)).toEqual(['_agent_sync']);
+});
