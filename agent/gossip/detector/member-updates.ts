@@ -129,7 +129,8 @@ export class MemberUpdates {
   mergeState(nodes: readonly PushNodeState[]): void {
     for (const { name: node, state, incarnation, addr, port, meta, vsn } of nodes) {
       if (state === 'alive') this.aliveNode({ type: 'alive', incarnation, node, addr, port, meta, vsn });
-      else if (state === 'left') this.deadNode({ type: 'dead', incarnation, node, from: node });
+      else if (state === 'left' && !this.#mayHaveRestarted(node))
+        this.deadNode({ type: 'dead', incarnation, node, from: node });
       else if (state === 'unknown') this.#options.counters.add('unknown_node_states');
       else this.suspectNode({ type: 'suspect', incarnation, node, from: this.#options.localNode.name });
     }
@@ -157,6 +158,13 @@ export class MemberUpdates {
   stop(): void {
     for (const suspicion of this.#suspicions.values()) suspicion.cancel();
     this.#suspicions.clear();
+  }
+
+  /** A restarted member can have the incarnation with which it left, and others may still list it as left. It can refute a suspicion. */
+  #mayHaveRestarted(name: string): boolean {
+    const { members, records, timers } = this.#options;
+    const number = records.numberOf(name);
+    return members.has(number) && timers.nowMs() - members.sinceMs(number) < lateMessagesMs;
   }
 
   #hasRoomFor(name: string): boolean {

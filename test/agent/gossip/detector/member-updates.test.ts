@@ -172,9 +172,11 @@ test('a name moves to another address only if the member is dead or left, or has
   expect(core.members.incarnation(core.records.numberOf('web')!)).toBe(1);
 });
 
-test('a member that is dead in a push/pull is only suspected', () => {
-  const { memberUpdates, stateOf } = make();
+test('a member that is dead in a push/pull is only suspected, as is a left one that has just joined (system seed 8044)', () => {
+  const { memberUpdates, stateOf, clock } = make();
   for (const name of ['a', 'b', 'c', 'd']) memberUpdates.aliveNode(aliveOf(name));
+  clock.runFor(10_000);
+  memberUpdates.aliveNode(aliveOf('f'));
   const record = (name: string, state: PushNodeState['state']): PushNodeState => {
     const { addr, port, meta, vsn } = aliveOf(name);
     return { name, addr, port, meta, vsn, incarnation: 1, state };
@@ -185,9 +187,10 @@ test('a member that is dead in a push/pull is only suspected', () => {
     record('c', 'left'),
     record('d', 'unknown'),
     record('e', 'alive'),
+    record('f', 'left'),
   ]);
-  const states = ['a', 'b', 'c', 'd', 'e'].map(stateOf);
-  expect(states).toEqual(['suspect', 'suspect', 'left', 'alive', 'alive']);
+  const states = ['a', 'b', 'c', 'd', 'e', 'f'].map(stateOf);
+  expect(states).toEqual(['suspect', 'suspect', 'left', 'alive', 'alive', 'suspect']);
 });
 
 test('a member that restarted with a low incarnation gets a dead message, so that it refutes', () => {
