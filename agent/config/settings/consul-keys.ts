@@ -99,6 +99,12 @@ const protections: readonly Protection[] = [
   { path: ['auto_encrypt', 'tls'], asks: isOn, message: noCertificates },
   { path: ['auto_encrypt', 'allow_tls'], asks: isOn, message: noCertificates },
   {
+    path: ['enable_agent_tls_for_checks'],
+    asks: isOn,
+    message:
+      'checks do not use the certificates of the agent: set tls_ca_file, tls_cert_file and tls_key_file in the checks, and remove this key',
+  },
+  {
     path: ['limits', 'request_limits', 'mode'],
     asks: (value) => value !== 'disabled' && value !== '',
     message: noRateLimit,

@@ -75,6 +75,7 @@ test.each([
   [{ segment: 'a' }, 'segment'],
   [{ segments: [{ name: 'a' }] }, 'segments'],
   [{ serf_lan: '10.0.0.1' }, 'serf_lan'],
+  [{ enable_agent_tls_for_checks: true }, 'enable_agent_tls_for_checks'],
   [{ serf_lan_allowed_cidrs: ['10.0.0.0/8'] }, 'serf_lan_allowed_cidrs'],
   [{ tls: { grpc: { verify_incoming: true } } }, 'tls.grpc.verify_incoming'],
 ])('an unsupported protection is an error: %j', async (file, key) => {
