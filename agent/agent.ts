@@ -230,7 +230,6 @@ async function startParts(
   if (pool !== null) running.onStop(() => pool.stop());
   const rpc = server?.rpc ?? pool!;
   setRpc(rpc);
-  nodeId.watch(gossip, pool);
   reportOtherNodes(options, running, gossip, rpc, server);
   const sync = new AntiEntropy({
     ...{ clock, random, rpc, logger, identity, journal: local.journal, state: local.state },
@@ -238,6 +237,8 @@ async function startParts(
     onConnected: (listener) => pool?.onConnected(listener) ?? (() => {}),
   });
   sync.start();
+  // A copy of this agent may have replaced its services and checks in the catalog.
+  nodeId.watch(gossip, pool, () => sync.compareSoon());
   // On a server no connection triggers the first comparison.
   if (server !== null) sync.compareSoon();
   running.onStop(() => sync.stop());

@@ -21,8 +21,11 @@ const confirmIntervalMs = 500;
 const ownClaimsMax = 100;
 /** Delay that combines several reports into one attempt. */
 const soonMs = 200;
-/** Agents that started within this time of each other compare their random instance ids instead. */
-const sameStartMs = 1_000;
+/**
+ * Agents that started within this time of each other compare their random instance ids instead. If claims take longer,
+ * both may give up the id. That is harmless for client agents, but a server would lose its vote.
+ */
+const sameStartMs = { client: 100, server: 1_000 };
 
 export interface NodeIdCheckPorts {
   readonly clock: Clock;
@@ -30,6 +33,8 @@ export interface NodeIdCheckPorts {
   /** For connections that are closed after the response. */
   readonly rpcHost: RpcHost;
   readonly nodeId: string;
+  /** Default: false. */
+  readonly isServer?: boolean;
   /** Name and advertised host of this agent. */
   readonly node: string;
   readonly address: string;
@@ -94,7 +99,7 @@ export class NodeIdCheck {
     const own = this.#claim();
     const isOwnClaim = claim.instance === own.instance && this.#ownClaims.includes(claim.runningMs);
     if (claim.nodeId !== own.nodeId || isOwnClaim || this.#holder !== null) return { holder: null };
-    if (this.#confirmed || isOlder(own, claim)) {
+    if (this.#confirmed || isOlder(own, claim, sameStartMs[this.#ports.isServer ? 'server' : 'client'])) {
       // The other agent asks several servers, and each of them asks this one.
       if (claim.instance !== this.#lastCopy) this.#ports.onCopy(claim);
       this.#lastCopy = claim.instance;
@@ -226,7 +231,7 @@ export function inUse(holder: NodeIdHolder): ExpectedError {
   return new ExpectedError('NODE_ID_IN_USE', text, { data: holder });
 }
 
-function isOlder(own: NodeIdClaim, other: NodeIdClaim): boolean {
+function isOlder(own: NodeIdClaim, other: NodeIdClaim, toleranceMs: number): boolean {
   const olderMs = own.runningMs - other.runningMs;
-  return Math.abs(olderMs) >= sameStartMs ? olderMs > 0 : own.instance <= other.instance;
+  return Math.abs(olderMs) >= toleranceMs ? olderMs > 0 : own.instance <= other.instance;
 }

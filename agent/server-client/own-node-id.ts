@@ -36,6 +36,7 @@ export class OwnNodeId {
   readonly check: NodeIdCheck;
   readonly #ports: OwnNodeIdPorts;
   #membership: Membership | null = null;
+  #copyListener = () => {};
 
   constructor(ports: OwnNodeIdPorts) {
     const { config, folder, clock, random, network, logger } = ports;
@@ -60,6 +61,7 @@ export class OwnNodeId {
       rpcHost,
       nodeId: folder.meta.nodeId,
       node: config.nodeName,
+      isServer: config.server,
       address: config.advertise.host,
       onInUse: (holder) => ports.onInUse(inUse(holder)),
       onCopy: (copy) => this.#onCopy(copy),
@@ -78,9 +80,10 @@ export class OwnNodeId {
   }
 
   /** `pool` is null on a server. */
-  watch(membership: Membership, pool: ServerPool | null): void {
+  watch(membership: Membership, pool: ServerPool | null, onCopy: () => void): void {
     const { config, folder, random } = this.#ports;
     this.#membership = membership;
+    this.#copyListener = onCopy;
     const ask = () => (pool === null ? this.check.askServers(this.#addresses()) : this.check.ask(pool));
     const hasOurId = (member: Member) =>
       member.tags.id === folder.meta.nodeId && member.name !== config.nodeName && isReachable(member);
@@ -112,6 +115,7 @@ export class OwnNodeId {
       `the agent ${copy.node} (${copy.address}) has a copy of the data directory of this agent; one of the two will get a new node id`,
       { nodeId: copy.nodeId },
     );
+    this.#copyListener();
     if (copy.node === config.nodeName) {
       this.#ports.onNameConflict({ name: copy.node, address: copy.address, id: copy.nodeId });
     }

@@ -11,8 +11,9 @@ export async function notConverged(system: WholeSystem): Promise<string> {
   if (difference !== '') return difference;
   const missing = notificationDifference(system);
   if (missing !== '') return missing;
-  const behind = subscribers.find(({ at }) => at < referenceLog.last);
-  return behind === undefined ? '' : `${behind.name} has ${behind.at} of ${referenceLog.last} events`;
+  const last = Math.max(referenceLog.last, Number(system.leader?.api?.raftStatus()?.last_offset ?? 0));
+  const behind = subscribers.find(({ at }) => at < last);
+  return behind === undefined ? '' : `${behind.name} has ${behind.at} of ${last} events`;
 }
 
 /**

@@ -33,6 +33,7 @@ test('the gossip view is empty before gossip starts, and has the members afterwa
   expect(view.member('server-1')).toEqual({
     name: 'server-1',
     id: 'f00',
+    isRollcall: false,
     host: '10.0.0.1',
     datacenter: 'dc1',
     state: 'alive',
