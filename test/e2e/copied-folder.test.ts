@@ -51,7 +51,7 @@ test('copied agents and servers get new node ids, and only the original server v
   const members = (await server.get<Member[]>('/v1/agent/members')) ?? [];
   expect(new Set(members.map(({ Tags }) => Tags.id)).size).toBe(4);
   for (const original of [server, web]) {
-    expect(original.process.lines.join('\n')).toMatch(/was started with a copy of the data directory/);
+    expect(original.process.lines.join('\n')).toMatch(/has a copy of the data directory/);
   }
 });
 
