@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { processOwnerId } from '../../agent/cli/daemon/real-host.ts';
+import { untilExecuted } from '../until-executed.ts';
 import { AgentHarness } from './agent-harness.ts';
 
 interface Check {
@@ -87,7 +88,7 @@ test('processes that a crash left behind are killed at the start', async () => {
   const env = { ROLLCALL_RUN: `${owner}:0123456789ab:1` };
   const orphan = spawn('/bin/sleep', ['100'], { env, stdio: 'ignore', detached: true });
   const ended = once(orphan, 'exit');
-  await once(orphan, 'spawn');
+  await untilExecuted(orphan);
   await harness.start();
   expect((await ended)[1]).toBe('SIGKILL');
 });

@@ -1,5 +1,4 @@
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { chmodSync, copyFileSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +8,7 @@ import { hostProcesses } from '../../../agent/host/process/processes.ts';
 import { processCheck } from '../../../checks/types/process.ts';
 import type { FileFacts, RunningProcess } from '../../../proto/check-ports.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { untilExecuted } from '../../until-executed.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';
 
@@ -192,7 +192,7 @@ test('process: real processes are found after an upgrade, by a symbolic link, an
     spawn(script, { stdio: ['pipe', 'ignore', 'ignore'] }),
   ];
   try {
-    await Promise.all(children.map((child) => once(child, 'spawn')));
+    await Promise.all(children.map((child) => untilExecuted(child)));
     rmSync(program);
     copyFileSync('/bin/sleep', program);
     const checkType = processCheck(hostFacts(hostProcesses()));

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { hostProcesses } from '../../../../agent/host/process/processes.ts';
+import { untilExecuted } from '../../../until-executed.ts';
 
 const processes = hostProcesses();
 const noMembers = new Set<number>();
@@ -9,7 +10,7 @@ const prefix = `ROLLCALL_TEST_RUN=${process.pid}:`;
 
 async function sleeper(env: Record<string, string>) {
   const child = spawn('/bin/sleep', ['100'], { env, stdio: 'ignore' });
-  await once(child, 'spawn');
+  await untilExecuted(child);
   const ended = once(child, 'exit');
   return { pid: child.pid!, ended, end: () => child.kill('SIGKILL') };
 }
