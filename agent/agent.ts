@@ -9,14 +9,15 @@
  */
 
 import type { CheckTypes } from '../checks/types/check-type.ts';
-import { type CheckTypePorts, checkTypes } from '../checks/types/index.ts';
+import { type CheckHost, checkTypes } from '../checks/types/index.ts';
 import { messageOf } from '../proto/errors.ts';
-import type { Clock, Disk, Random } from '../proto/ports.ts';
+import type { Clock, Disk, Random } from '../proto/host.ts';
+import type { StreamNetwork } from '../proto/rpc/client.ts';
 import type { Rpc } from '../proto/rpc.ts';
+import { sharePending } from '../proto/share-pending.ts';
 import type { DataFolder } from '../proto/store/data-dir.ts';
 import { formatAddress } from '../proto/text/address.ts';
 import { programVersion } from '../proto/version.ts';
-import type { StreamNetwork } from '../server/rpc/client.ts';
 import { AccessControl } from './acl/access-control.ts';
 import { AgentTokens } from './acl/agent-tokens.ts';
 import { readable } from './acl/readable.ts';
@@ -27,7 +28,7 @@ import { Reloader } from './config/reload/reloader.ts';
 import type { startDns } from './dns/server.ts';
 import { diagnoseAgent } from './doctor/diagnose-agent.ts';
 import { GossipEvents } from './gossip-events/gossip-events.ts';
-import { GossipNotifications } from './gossip-events/notifications.ts';
+import { GossipThreadMessages } from './gossip-events/gossip-messages.ts';
 import { StallReporter } from './gossip-events/stall-reporter.ts';
 import type { GossipMembership, startGossip } from './gossip-runtime/gossip-client.ts';
 import { KeyRotation, type SavedRotation } from './gossip-runtime/key-rotation.ts';
@@ -35,7 +36,6 @@ import { loadKeyring } from './gossip-runtime/keyring-file.ts';
 import { localTags } from './gossip-runtime/member-tags.ts';
 import { RetryJoin } from './gossip-runtime/retry-join.ts';
 import type { GossipKeys } from './gossip-runtime/thread-messages.ts';
-import { sharePending } from './host/share-pending.ts';
 import type { HttpContext } from './http/context.ts';
 import type { HttpsOptions } from './http/https.ts';
 import type { ListenerOptions, startHttp } from './http/server.ts';
@@ -45,12 +45,12 @@ import { ClockJumps } from './local/clock-jumps.ts';
 import { LocalRuntime } from './local/local-runtime.ts';
 import { redactCheckOutput } from './local/redact-output.ts';
 import type { AgentLogger } from './logger.ts';
+import { AbsenceReporter } from './server-client/absence-reporter.ts';
 import { makeAgentRpcHandlers } from './server-client/callbacks.ts';
 import { leaderClock } from './server-client/clock-offset.ts';
 import type { EmbeddedServer, ListeningServer, StartServer } from './server-client/embedded-server.ts';
 import { knownServers, otherDatacenterReason, SavedServers } from './server-client/known-servers.ts';
 import { isOutage } from './server-client/outage.ts';
-import { OutageReporter } from './server-client/outage-reporter.ts';
 import { OwnNodeId } from './server-client/own-node-id.ts';
 import type { KnownServer } from './server-client/server-pool.ts';
 import { startPool } from './server-client/start-pool.ts';
@@ -66,7 +66,7 @@ export interface AgentHost {
   readonly random: Random;
   readonly disk: Disk;
   /** What check types need of the host. */
-  readonly checkPorts: Omit<CheckTypePorts, 'aliases' | 'leaderClock'>;
+  readonly checkHost: Omit<CheckHost, 'aliases' | 'leaderClock'>;
   readonly network: StreamNetwork;
   readonly startGossip: typeof startGossip;
   readonly startHttp: typeof startHttp;
@@ -145,7 +145,7 @@ async function startParts(
   /** `config` after the last reload. */
   let current = config;
 
-  const { sandbox } = host.checkPorts;
+  const { sandbox } = host.checkHost;
   running.onStop(() => sandbox.stop());
   // Kills processes of scripts that an earlier run of the agent left behind.
   await sandbox.killOrphans();
@@ -155,7 +155,12 @@ async function startParts(
     setRpc = resolve;
   });
   const local = await LocalRuntime.open({
-    ...{ config, disk, clock, random, folder, logger },
+    config,
+    disk,
+    clock,
+    random,
+    folder,
+    logger,
     checkTypes: redactCheckOutput(makeCheckTypes(host, rpcToServers), () => current.secrets),
     isOutage: async () => isOutage(await rpcToServers),
   });
@@ -164,11 +169,14 @@ async function startParts(
 
   const clockJumps = new ClockJumps({ clock, logger, record });
   running.onStop(() => clockJumps.stop());
-  const notifications = new GossipNotifications({
-    ...{ clock, logger, record, state: local.state },
+  const messages = new GossipThreadMessages({
+    clock,
+    logger,
+    record,
+    state: local.state,
     onNameTaken: (text) => onEnd(new Error(text)),
   });
-  running.onStop(() => notifications.stop());
+  running.onStop(() => messages.stop());
   const keyringPath = keyringPathOf(options);
   const savedKeys = (await loadKeyring(disk, keyringPath, options.keys)).keys;
   /** Gossip keys also authenticate RPC connections. Before gossip runs, these are the keys on disk. */
@@ -176,18 +184,35 @@ async function startParts(
   const keys = () => gossipKeys();
   const savedServers = new SavedServers(local.store.value<readonly KnownServer[]>('servers'), datacenter);
   const nodeId = new OwnNodeId({
-    ...{ config, folder, clock, random, network, logger, keys, servers: savedServers },
+    config,
+    folder,
+    clock,
+    random,
+    network,
+    logger,
+    keys,
+    servers: savedServers,
     onInUse: (error) => {
       local.dropResults();
       onEnd(error);
     },
-    onNameConflict: (node) => notifications.receive({ kind: 'name-conflict', other: node }),
+    onNameConflict: (node) => messages.receive({ kind: 'name-conflict', other: node }),
   });
   const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check);
   const retryJoin = new RetryJoin({ clock, logger, config });
 
   const listening = await options.startServer?.({
-    ...{ config, identity, folder, logger, disk, network, clock, random, defer, keys, onBug },
+    config,
+    identity,
+    folder,
+    logger,
+    disk,
+    network,
+    clock,
+    random,
+    defer,
+    keys,
+    onBug,
     handlers,
     currentConfig: () => current,
     confirmId: (others, onWait) => nodeId.confirm(others, onWait),
@@ -202,7 +227,7 @@ async function startParts(
   const gossip = await host.startGossip(gossipOptions(options, keyringPath, listening));
   running.onStop(() => gossip.stop());
   gossipKeys = () => gossip.ring();
-  gossip.onNotification((notification) => notifications.receive(notification));
+  gossip.onMessage((message) => messages.receive(message));
   gossip.onChange(({ kind, member }) => logger.info(`member ${member.name} ${kind}`));
   savedServers.follow(gossip);
   const server = (await listening?.join(gossip)) ?? null;
@@ -220,7 +245,15 @@ async function startParts(
     server !== null
       ? null
       : startPool({
-          ...{ node: nodeName, datacenter, folder, network, clock, random, logger, keys, onBug },
+          node: nodeName,
+          datacenter,
+          folder,
+          network,
+          clock,
+          random,
+          logger,
+          keys,
+          onBug,
           savedServers: savedServers.found,
           nodeId: nodeId.check,
           membership: gossip,
@@ -232,7 +265,13 @@ async function startParts(
   setRpc(rpc);
   reportOtherNodes(options, running, gossip, rpc, server);
   const sync = new AntiEntropy({
-    ...{ clock, random, rpc, logger, identity, journal: local.journal, state: local.state },
+    clock,
+    random,
+    rpc,
+    logger,
+    identity,
+    journal: local.journal,
+    state: local.state,
     clusterSize: () => gossip.members().length,
     onConnected: (listener) => pool?.onConnected(listener) ?? (() => {}),
   });
@@ -243,14 +282,17 @@ async function startParts(
   if (server !== null) sync.compareSoon();
   running.onStop(() => sync.stop());
   const keyRotation = new KeyRotation({
-    ...{ clock, random, saved: local.store.value<SavedRotation | null>('key-rotation', { mode: 0o600 }) },
+    clock,
+    random,
+    saved: local.store.value<SavedRotation | null>('key-rotation', { mode: 0o600 }),
     keys: (operation, key) => gossip.keys(operation, key),
     failedMembers: () => gossip.members().flatMap(({ state, name }) => (state === 'failed' ? [name] : [])),
   });
   running.onStop(() => keyRotation.halt());
 
   const watches = new Watches({
-    ...{ sandbox, logger },
+    sandbox,
+    logger,
     api: ownApi(config, host.httpsCertificates),
   });
   const configProblem = new AgentCheck(local.state, local.services.runner, configCheck);
@@ -296,7 +338,11 @@ async function startParts(
     config.acl === null || agentTokens === null
       ? null
       : new AccessControl({
-          ...{ clock, rpc, config: config.acl, node: nodeName, isServer: server !== null },
+          clock,
+          rpc,
+          config: config.acl,
+          node: nodeName,
+          isServer: server !== null,
           tokens: () => agentTokens.current(),
         });
   const diagnose = sharePending(() => {
@@ -309,7 +355,13 @@ async function startParts(
   await startHttpServers(options, running, {
     acl,
     agentTokens,
-    ...{ clock, random, membership: gossip, rpc, local: local.services, keyRotation, onBug },
+    clock,
+    random,
+    membership: gossip,
+    rpc,
+    local: local.services,
+    keyRotation,
+    onBug,
     facts: {
       node: nodeName,
       nodeId: folder.meta.nodeId,
@@ -332,7 +384,7 @@ async function startParts(
     journalLength: () => local.journal.length,
     raftStatus: () => server?.raftStatus() ?? null,
     orphansKilled: () => sandbox.orphansKilled,
-    observedAddresses: () => notifications.observedAddresses(),
+    observedAddresses: () => messages.observedAddresses(),
     diagnose: () => diagnose(nodeName),
     reload: agent.reload,
     leave: agent.leave,
@@ -340,7 +392,9 @@ async function startParts(
     followLog: logger.follow,
   });
   await startDnsServers(options, running, {
-    ...{ clock, random, onBug },
+    clock,
+    random,
+    onBug,
     ...(acl === null
       ? { rpc, membership: gossip }
       : readable({ rpc, membership: gossip }, acl, () => agentTokens?.current().dns ?? '')),
@@ -362,9 +416,9 @@ async function startParts(
 }
 
 /** Check types that ask the servers wait until the agent is connected. */
-function makeCheckTypes({ checkPorts, clock }: AgentHost, rpc: Promise<Rpc>): CheckTypes {
+function makeCheckTypes({ checkHost, clock }: AgentHost, rpc: Promise<Rpc>): CheckTypes {
   return checkTypes({
-    ...checkPorts,
+    ...checkHost,
     aliases: {
       checksOf: async (node, service) => aliasChecksFromCatalog(await rpc).checksOf(node, service),
     },
@@ -380,9 +434,9 @@ function reportOtherNodes(
   rpc: Rpc,
   server: EmbeddedServer | null,
 ): void {
-  const outages = new OutageReporter({ clock, rpc, isServer: server !== null });
-  gossip.onChange((change) => outages.receive(change));
-  running.onStop(() => outages.stop());
+  const absences = new AbsenceReporter({ clock, rpc, isServer: server !== null });
+  gossip.onChange((change) => absences.receive(change));
+  running.onStop(() => absences.stop());
   const stalls = new StallReporter({ rpc, logger, isLeader: () => server?.isLeader() === true });
   gossip.onUserEvent((event) => stalls.receive(event));
 }
@@ -430,7 +484,9 @@ function gossipOptions(
     advertise: config.advertise,
     tags: localTags({
       accessControl: config.acl !== null,
-      ...{ nodeId, datacenter: config.datacenter, copyOf },
+      nodeId,
+      datacenter: config.datacenter,
+      copyOf,
       server: server === undefined ? null : { port: server.address.port, expect: config.bootstrapExpect },
       httpPort: publicHttpPort(config),
     }),

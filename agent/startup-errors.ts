@@ -1,6 +1,6 @@
 /** Error messages of one line with advice, for errors that prevent the start. */
 import { ExpectedError, messageOf } from '../proto/errors.ts';
-import type { Endpoint } from '../proto/ports.ts';
+import type { Endpoint } from '../proto/host.ts';
 import { formatAddress } from '../proto/text/address.ts';
 
 /** Explains errors of Node.js by their code. */

@@ -1,5 +1,5 @@
 /** Runs one check by its schedule, and never twice at the same time. */
-import type { Clock, Timer } from '../proto/ports.ts';
+import type { Clock, Timer } from '../proto/host.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import type { RunReport } from './reports.ts';

@@ -1,6 +1,6 @@
 /** One run of a check. It always ends with a result, even if the check type never returns. */
 import { messageOf } from '../proto/errors.ts';
-import type { Clock, Timer } from '../proto/ports.ts';
+import type { Clock, Timer } from '../proto/host.ts';
 import { afterRunning } from '../proto/running-time.ts';
 import type { CheckDefinition, CheckSpec } from '../proto/schema/definitions.ts';
 import { findOpenFileError } from './open-file-limits.ts';

@@ -2,7 +2,7 @@
  * One check of the runner: its state, and the loop that runs it. TTL checks and aliases of this node have no loop; their status
  * is set from outside.
  */
-import type { Clock, Timer } from '../proto/ports.ts';
+import type { Clock, Timer } from '../proto/host.ts';
 import { afterRunning } from '../proto/running-time.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { ConcurrencyLimiter } from './concurrency-limiter.ts';

@@ -3,7 +3,7 @@
 # /proc/self/mountinfo and add the option `emergency_ro`. Programs that look for `ro` do not notice it, although all writes fail.
 #
 # Seen with Linux 6.18: "rw,relatime - ext4 /dev/loop0 rw,errors=remount-ro,emergency_ro", and touch fails with "Read-only file system".
-# Older kernels list the file system as `ro`. rollcall accepts both (agent/host/mounts.ts).
+# Older kernels list the file system as `ro`. rollcall accepts both (checks/host/mounts.ts).
 #
 # Needs root, a loop device and e2fsprogs. The error is simulated in a temporary image.
 set -eu

@@ -5,7 +5,7 @@
 # in 2021.
 #
 # Seen with Node.js 20.20.2: "authorized: true, trusted: New Root, reported: server < New Root < Old Root".
-# rollcall finds the chain to a trusted CA itself (agent/host/network/certificates.ts).
+# rollcall finds the chain to a trusted CA itself (checks/host/network/certificates.ts).
 set -eu
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT

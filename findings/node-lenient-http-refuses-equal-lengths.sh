@@ -3,7 +3,7 @@
 # header twice, as some proxies send it, is an error.
 #
 # Seen with Node.js 20.20.2 (llhttp 9.3.1): "strict: HPE_UNEXPECTED_CONTENT_LENGTH, lenient: HPE_UNEXPECTED_CONTENT_LENGTH".
-# rollcall parses the responses of HTTP checks itself (agent/host/network/http1-reader.ts).
+# rollcall parses the responses of HTTP checks itself (checks/host/network/http1-reader.ts).
 set -eu
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT

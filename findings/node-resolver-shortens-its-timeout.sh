@@ -4,7 +4,7 @@
 # A new resolver uses the full timeout.
 #
 # Seen with Node.js 20.20.2 (c-ares 1.34.6): "kept: ETIMEOUT, new: 192.0.2.1".
-# rollcall creates a resolver for each query (agent/host/dns/name-servers.ts).
+# rollcall creates a resolver for each query (checks/host/dns/name-servers.ts).
 set -eu
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT

@@ -3,7 +3,7 @@
 # resolve a name for which `dns.resolve4` fails.
 #
 # Seen with Node.js 20.20.2 (c-ares 1.34.6): "ESERVFAIL, questions to the second server: 0". `tries` has no effect.
-# rollcall creates a resolver for each name server (agent/host/dns/name-servers.ts).
+# rollcall creates a resolver for each name server (checks/host/dns/name-servers.ts).
 set -eu
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT

@@ -1,5 +1,5 @@
 /** Waiting for an event, with a time limit and an abort signal. */
-import type { Clock } from './ports.ts';
+import type { Clock } from './host.ts';
 
 /** Resolves after `delayMs`, earlier when `signal` aborts or `subscribe` calls `wake`. Never rejects. */
 export async function sleep(

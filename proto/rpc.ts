@@ -1,6 +1,6 @@
 /**
  * RPC on port 8300: methods, parameters and results. One connection carries calls (one response),
- * notifications (no response) and streams (many items) in both directions. `server/rpc` has the frames and
+ * messages (no response) and streams (many items) in both directions. `proto/rpc/` has the frames and
  * the handshake. Values are encoded with `proto/codec.ts`.
  */
 
@@ -251,7 +251,7 @@ export interface IdempotencyKey {
  * A member that failed or left and returned, according to gossip. Times are relative to the call, because the
  * clocks of hosts differ.
  */
-export interface NodeOutage {
+export interface NodeAbsence {
   readonly node: string;
   readonly nodeId: string;
   /** Whether it failed or left. */
@@ -363,10 +363,10 @@ export interface RpcCalls {
   'silence.remove': { params: { id: string }; answer: Record<string, never> };
   'silence.list': { params: Record<string, never>; answer: { silences: readonly SilenceStatus[] } };
   /**
-   * Outages that an agent detected while there was no leader. The leader writes those that are not in the
+   * Absences that an agent detected while there was no leader. The leader writes those that are not in the
    * event log yet.
    */
-  'gossip.outages': { params: { outages: readonly NodeOutage[] }; answer: Record<string, never> };
+  'gossip.absences': { params: { absences: readonly NodeAbsence[] }; answer: Record<string, never> };
   /** Returns the last revision of this journal that the catalog contains. */
   'journal.deliver': {
     params: { identity: AgentIdentity; journalId: string; records: readonly JournalRecord[] };
@@ -523,7 +523,7 @@ export interface RpcCalls {
 }
 
 /** Messages without a response. */
-export interface RpcNotifications {
+export interface RpcMessages {
   'raft.messages': { messages: readonly RaftMessage[] };
   /** Evidence of a node failure, for the leader. */
   'gossip.evidence': { node: string; nodeId: string; incarnation: number; evidence: unknown };
@@ -565,7 +565,7 @@ export interface RpcStreams {
 }
 
 export type CallMethod = keyof RpcCalls;
-export type NotificationMethod = keyof RpcNotifications;
+export type MessageMethod = keyof RpcMessages;
 export type StreamMethod = keyof RpcStreams;
 
 export interface CallOptions {
@@ -591,7 +591,7 @@ export interface Rpc {
     options?: Pick<CallOptions, 'signal' | 'token'>,
   ): AsyncIterable<RpcStreams[M]['item']>;
   /** Best effort: dropped if there is no connection. */
-  notify<M extends NotificationMethod>(method: M, params: RpcNotifications[M]): void;
+  send<M extends MessageMethod>(method: M, params: RpcMessages[M]): void;
 }
 
 /** Identity of the other side of a connection, verified by the handshake. */
@@ -614,7 +614,7 @@ export type RpcHandlers = {
   calls: {
     [M in CallMethod]: (params: RpcCalls[M]['params'], peer: RpcPeer) => Promise<RpcCalls[M]['answer']>;
   };
-  notifications: { [M in NotificationMethod]: (params: RpcNotifications[M], peer: RpcPeer) => void };
+  messages: { [M in MessageMethod]: (params: RpcMessages[M], peer: RpcPeer) => void };
   streams: {
     [M in StreamMethod]: (
       params: RpcStreams[M]['params'],

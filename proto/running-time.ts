@@ -3,7 +3,7 @@
  * machine, a blocked event loop) an ordinary timer fires before the data that arrived during the pause is
  * read, so a service that has responded would be reported as timed out.
  */
-import type { Clock, Timer } from './ports.ts';
+import type { Clock, Timer } from './host.ts';
 
 /** The delay is divided into at most this many parts. After a pause, the current part starts again. */
 const partsMax = 10;

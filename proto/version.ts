@@ -30,7 +30,7 @@ export const commandLevels: {
     'node.left': 1,
     'node.reap': 1,
     'node.evidence': 1,
-    'node.outage': 1,
+    'node.absence': 1,
     journal: 1,
     sync: 1,
     'catalog.register': 1,

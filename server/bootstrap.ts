@@ -11,8 +11,8 @@
  */
 
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
+import type { Clock, Endpoint, Random, Timer } from '../proto/host.ts';
 import type { Logger } from '../proto/logger.ts';
-import type { Clock, Endpoint, Random, Timer } from '../proto/ports.ts';
 import type { ServerId } from '../proto/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc } from '../proto/rpc.ts';
 import { isReachable } from '../proto/schema/member-report.ts';

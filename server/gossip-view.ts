@@ -1,6 +1,6 @@
 /** The servers' view of gossip. The agent implements it, so that `server/` does not import `agent/`. */
 
-import type { Endpoint } from '../proto/ports.ts';
+import type { Endpoint } from '../proto/host.ts';
 import { isReachable, type MemberReport, type MemberState } from '../proto/schema/member-report.ts';
 
 /** What a server announces in its gossip tags. */

@@ -6,8 +6,8 @@
  */
 import { setMaxListeners } from 'node:events';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
+import type { Clock, Disk, Endpoint, Random } from '../proto/host.ts';
 import type { Logger } from '../proto/logger.ts';
-import type { Clock, Disk, Endpoint, Random } from '../proto/ports.ts';
 import type { Entry, ServerId } from '../proto/raft.ts';
 import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
 import { isReachable } from '../proto/schema/member-report.ts';
@@ -23,15 +23,15 @@ import { transferLeadership } from './consensus/transfer-leadership.ts';
 import { EventBackfill } from './events/backfill.ts';
 import type { Applied, Fsm } from './fsm/fsm.ts';
 import type { GossipView } from './gossip-view.ts';
+import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import { LeaderTasks, type LeaderTasksLimits } from './leader/leader-tasks.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
 import { QuorumAlarm } from './notify/quorum-alarm.ts';
-import type { ServerFolder, ServerTransport, TransportHost } from './ports.ts';
 import type { SoftState } from './raft/ready.ts';
 import { localRpc } from './rpc/in-process.ts';
 import { makeHandlers } from './rpc/methods/index.ts';
 
-export type { ServerFolder, ServerLinks, ServerTransport, TransportHost } from './ports.ts';
+export type { ServerFolder, ServerLinks, ServerTransport, TransportHost } from './host.ts';
 
 export interface ServerConfig extends LeaderTasksLimits {
   readonly name: string;
@@ -331,7 +331,12 @@ export class Server {
     this.#quorumAlarm?.stop();
     if (notify === undefined) return;
     this.#quorumAlarm = new QuorumAlarm({
-      ...{ id: this.id, clock, logger, gossip, notify, logId: identity.logId },
+      id: this.id,
+      clock,
+      logger,
+      gossip,
+      notify,
+      logId: identity.logId,
       hasLeader: () => raftNode.softState.leader !== null,
       lastTerm: () => fsm.state.electedTerm,
     });

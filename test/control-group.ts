@@ -1,7 +1,7 @@
 /** Whether tests can create control groups on this host. Logs the skipped test when they cannot. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { hostControlGroup } from '../agent/host/process/cgroup.ts';
+import { hostControlGroup } from '../checks/host/process/cgroup.ts';
 
 export async function hasControlGroups(title: string): Promise<boolean> {
   const child = spawn('/bin/sleep', ['100'], { stdio: 'ignore' });

@@ -31,7 +31,7 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^server\//, /^(server|proto)\//],
   [/^agent\/cli\//, /./],
   [/^agent\/ui\//, /^(agent\/(ui|client)|proto)\//],
-  [/^agent\//, /^(agent\/(?!cli\/)|checks\/|proto\/|server\/rpc\/client\.ts$)/],
+  [/^agent\//, /^(agent\/(?!cli\/)|checks\/|proto\/)/],
 ];
 
 /** Packages that only one folder may import. */

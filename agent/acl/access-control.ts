@@ -6,7 +6,7 @@ import { Access, fullAccess } from '../../proto/acl/access.ts';
 import { Authorizer } from '../../proto/acl/authorizer.ts';
 import { hashSecret } from '../../proto/acl/secret.ts';
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { ResolvedToken, Rpc } from '../../proto/rpc.ts';
 import type { PolicyRule } from '../../proto/schema/acl.ts';
 import type { AclConfig, AclTokens } from '../config/agent-config.ts';

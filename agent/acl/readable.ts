@@ -32,7 +32,7 @@ export function readable(
     },
     rpc: {
       stream: (method, params, options) => rpc.stream(method, params, options),
-      notify: (method, params) => rpc.notify(method, params),
+      send: (method, params) => rpc.send(method, params),
       call: async <M extends CallMethod>(
         method: M,
         params: RpcCalls[M]['params'],

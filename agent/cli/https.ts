@@ -5,15 +5,18 @@ import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { Exit, exitUsage } from './terminal.ts';
 
 export const defaultTls: TlsSettings = {
-  ...{ caFile: '', certFile: '', keyFile: '' },
-  ...{ serverName: '', skipVerify: false },
+  caFile: '',
+  certFile: '',
+  keyFile: '',
+  serverName: '',
+  skipVerify: false,
 };
 
 /** Without a CA file, the authorities that this host trusts are used. Throws `Exit` if a file cannot be read. */
 export async function connectWithTls(tls: TlsSettings, host: string): Promise<Dispatcher> {
   const [{ Agent }, { tlsOptions }] = await Promise.all([
     import('undici'),
-    import('../host/network/tls-options.ts'),
+    import('../../checks/host/network/tls-options.ts'),
   ]);
   try {
     const { host: _, ...connect } = await tlsOptions(tls, host);

@@ -3,7 +3,7 @@
  * other part of the agent reads configuration files.
  */
 import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { GossipConfig } from '../gossip/config.ts';

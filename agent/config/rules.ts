@@ -44,7 +44,7 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
   const tree = deriveExpect(merged, problems);
   checkServer(tree, context, problems);
   checkDataDir(tree, context, problems);
-  checkPorts(tree, problems);
+  checkHost(tree, problems);
   checkGossipTiming(tree, problems);
   checkScripts(tree, problems);
   if (context.complete) checkAcl(tree, openHost(tree), problems);
@@ -106,7 +106,7 @@ function checkDataDir(tree: SourceObject, context: RuleContext, problems: Proble
 }
 
 /** Two TCP listeners of one agent cannot share a port of one address. */
-function checkPorts(tree: SourceObject, problems: Problems): void {
+function checkHost(tree: SourceObject, problems: Problems): void {
   const bind = [String(read(tree, ['bind_addr']))];
   const client = (listener: string) =>
     String(read(tree, ['addresses', listener]) ?? read(tree, ['client_addr'])).split(/\s+/);

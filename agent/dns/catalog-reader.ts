@@ -3,7 +3,7 @@
  * the cache. Names that the catalog does not have are not cached, so that queries for random names need no memory.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { CatalogQuery, CatalogRows, Rpc } from '../../proto/rpc.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
 import type { PendingStatus } from '../http/consul/json-shapes.ts';

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { decode, encode, type Question } from 'dns-packet';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import type { DnsRecord, Transport } from './message.ts';
 import { MessageReader, withLength } from './tcp-messages.ts';

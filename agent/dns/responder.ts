@@ -1,6 +1,6 @@
 /** Answers DNS queries about the catalog. Everything that `dns/server.ts` loads with the first query. */
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock, Random } from '../../proto/ports.ts';
+import type { Clock, Random } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { Membership } from '../gossip/membership.ts';

@@ -1,6 +1,6 @@
 /** The order of instances in answers. */
 import { createHash } from 'node:crypto';
-import type { Random } from '../../proto/ports.ts';
+import type { Random } from '../../proto/host.ts';
 import type { Instance, Read } from './catalog-reader.ts';
 
 const ordered = new WeakMap<readonly Instance[], readonly Instance[]>();

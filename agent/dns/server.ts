@@ -2,8 +2,8 @@
 import type { Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
+import type { Endpoint } from '../../proto/host.ts';
 import { loadSafely } from '../../proto/open-files.ts';
-import type { Endpoint } from '../../proto/ports.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import type { Transport } from './message.ts';
 import type { DnsContext, Responder } from './responder.ts';

@@ -1,6 +1,6 @@
 /** What only a running agent can examine: its servers, its clock and the keys of all members. */
 import { messageOf } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { AgentConfig } from '../config/agent-config.ts';

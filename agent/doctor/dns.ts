@@ -1,7 +1,7 @@
 /** Resolves the join addresses as gossip does. */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { parseAddress } from '../../proto/text/address.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { AgentConfig } from '../config/agent-config.ts';

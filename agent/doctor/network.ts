@@ -1,7 +1,7 @@
 /** The paths to other members: TCP, UDP, packets of full size, and the RPC port of servers. */
 import { labelOf } from '../../proto/gossip/label.ts';
 import { packetBytesDefault } from '../../proto/gossip/packet.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { AgentConfig } from '../config/agent-config.ts';

@@ -7,7 +7,7 @@ import { encodeMessage } from '../../proto/gossip/memberlist-codec.ts';
 import { memberlistStructs } from '../../proto/gossip/messages.ts';
 import { type DecryptOptions, decodePacket, encodePacket } from '../../proto/gossip/packet.ts';
 import { encodeStream, StreamDecoder } from '../../proto/gossip/stream.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import { codeOf } from './finding.ts';
 

@@ -2,7 +2,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, isIPv6 } from 'node:net';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { lockOwner } from '../host/folder-lock.ts';

@@ -1,12 +1,12 @@
 /** Permissions of the data directory, of private keys, and of the programs of script checks. */
 import { access, constants, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { hostFacts } from '../../checks/host/host-facts.ts';
+import { hostProcesses } from '../../checks/host/process/processes.ts';
 import { defaultPath, verifyProgram } from '../../checks/script/verify-program.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import { hostFacts } from '../host/host-facts.ts';
-import { hostProcesses } from '../host/process/processes.ts';
 import { codeOf, critical, orPassing, type Result, warning } from './finding.ts';
 
 export async function examineRights(config: AgentConfig): Promise<readonly Result[]> {

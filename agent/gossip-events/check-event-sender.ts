@@ -3,7 +3,7 @@
  * The first passing result of a check is not sent, because at the start of a fleet these would crowd out the failures. The rate
  * is limited to one event a second after a burst of five, so a host where everything fails does not overload the cluster.
  */
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { StatusTransition } from '../local/local-state.ts';
 import { checkEventName, encodeCheckEvent } from './check-event.ts';
 
@@ -73,8 +73,15 @@ export class CheckEventSender {
 
   #send({ check, from, to, output, cause, observedAtMs }: StatusTransition): void {
     const payload = encodeCheckEvent({
-      ...{ node: this.#ports.node, service: check.serviceId, check: check.id },
-      ...{ from, to, cause, output, observedAtMs, omitted: this.#omittedSinceEvent },
+      node: this.#ports.node,
+      service: check.serviceId,
+      check: check.id,
+      from,
+      to,
+      cause,
+      output,
+      observedAtMs,
+      omitted: this.#omittedSinceEvent,
     });
     if (payload === undefined) {
       this.#countOmitted(1);

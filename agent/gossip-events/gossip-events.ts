@@ -1,5 +1,5 @@
 /** User events and queries between agents: what this agent sends and receives over gossip besides membership. */
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { Membership } from '../gossip/membership.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { LocalState } from '../local/local-state.ts';

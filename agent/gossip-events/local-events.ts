@@ -2,8 +2,9 @@
  * Changes that this agent learns from gossip: check events of all agents, and its own view of the membership. They need no
  * server, but may be incomplete. The complete record is the event log of the servers.
  */
+
+import type { Clock } from '../../proto/host.ts';
 import { Notifier } from '../../proto/notifier.ts';
-import type { Clock } from '../../proto/ports.ts';
 import type { EventDraft } from '../../proto/schema/event.ts';
 import { draftEvent } from '../../proto/schema/event-draft.ts';
 import type { LocalEvent } from '../../proto/schema/local-event.ts';

@@ -3,7 +3,7 @@
  * gossip which members are alive, but not which ones failed or left before.
  */
 import { isExpected } from '../../proto/errors.ts';
-import type { Random } from '../../proto/ports.ts';
+import type { Random } from '../../proto/host.ts';
 import type { MemberReport, MemberState } from '../../proto/schema/member-report.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { isIntegerIn, isOneOf, isRecord, isStringOfLength } from '../../proto/type-guards.ts';

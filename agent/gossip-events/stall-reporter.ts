@@ -7,7 +7,7 @@ import { isExpected } from '../../proto/errors.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { UserEvent } from '../gossip/membership.ts';
-import { stalledCheckRow } from './notifications.ts';
+import { stalledCheckRow } from './gossip-messages.ts';
 import { decodeStallEvent, type StallEvent } from './stall-event.ts';
 
 export interface StallReporterPorts {

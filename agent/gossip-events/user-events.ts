@@ -11,8 +11,8 @@ import {
   consulPrefix,
   decodeConsulEvent,
 } from '../../proto/gossip/serf/consul-event.ts';
+import type { Clock } from '../../proto/host.ts';
 import { Notifier } from '../../proto/notifier.ts';
-import type { Clock } from '../../proto/ports.ts';
 import type { OwnService } from '../../proto/schema/catalog.ts';
 import type { UserEvent } from '../gossip/membership.ts';
 

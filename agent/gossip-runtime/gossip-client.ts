@@ -5,7 +5,7 @@
 import { Worker } from 'node:worker_threads';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import type {
   JoinResult,
   Member,
@@ -25,13 +25,13 @@ import {
   type FromThread,
   type GossipCalls,
   type GossipKeys,
-  type GossipNotification,
   type GossipSettings,
+  type GossipThreadMessage,
   type ThreadChannel,
   type ToThread,
 } from './thread-messages.ts';
 
-export type { GossipNotification } from './thread-messages.ts';
+export type { GossipThreadMessage } from './thread-messages.ts';
 
 export interface GossipStart extends Partial<GossipSettings> {
   readonly name: string;
@@ -46,7 +46,7 @@ export type QueryListener = (query: { name: string; payload: Uint8Array; from: s
 export interface GossipMembership extends Membership {
   /** The address that gossip listens on. */
   readonly local: Endpoint;
-  onNotification(listener: (notification: GossipNotification) => void): () => void;
+  onMessage(listener: (message: GossipThreadMessage) => void): () => void;
   onQuery(listener: QueryListener): () => void;
   /** The current keyring, the primary key first. */
   ring(): GossipKeys;
@@ -154,7 +154,7 @@ class GossipClient implements GossipMembership {
   readonly #pendingCalls = new Map<number, PendingCall>();
   readonly #changeListeners = new Set<(change: MembershipChange) => void>();
   readonly #eventListeners = new Set<(event: UserEvent) => void>();
-  readonly #notificationListeners = new Set<(notification: GossipNotification) => void>();
+  readonly #messageListeners = new Set<(message: GossipThreadMessage) => void>();
   readonly #queryListeners = new Set<QueryListener>();
   #ring: GossipKeys;
   #calls = 0;
@@ -207,8 +207,8 @@ class GossipClient implements GossipMembership {
     return subscribe(this.#eventListeners, listener);
   }
 
-  onNotification(listener: (notification: GossipNotification) => void): () => void {
-    return subscribe(this.#notificationListeners, listener);
+  onMessage(listener: (message: GossipThreadMessage) => void): () => void {
+    return subscribe(this.#messageListeners, listener);
   }
 
   onQuery(listener: QueryListener): () => void {
@@ -278,8 +278,7 @@ class GossipClient implements GossipMembership {
     else if ('member' in message) this.#members.set(message.member.name, message.member);
     else if ('userEvent' in message) for (const listener of this.#eventListeners) listener(message.userEvent);
     else if ('ring' in message) this.#ring = message.ring;
-    else if ('notification' in message)
-      for (const listener of this.#notificationListeners) listener(message.notification);
+    else if ('message' in message) for (const listener of this.#messageListeners) listener(message.message);
     else if ('query' in message) this.#respond(message);
     else if ('id' in message) this.#settle(message);
   }

@@ -3,7 +3,9 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { messageOf } from '../../proto/errors.ts';
-import type { Clock, Disk, Endpoint, Random } from '../../proto/ports.ts';
+import type { Clock, Disk, Endpoint, Random } from '../../proto/host.ts';
+import { hostClock } from '../../proto/host-clock.ts';
+import { hostRandom } from '../../proto/host-random.ts';
 import { parseAddress } from '../../proto/text/address.ts';
 import { type GossipConfig, gossipProfiles } from '../gossip/config.ts';
 import { Gossip } from '../gossip/gossip.ts';
@@ -11,10 +13,8 @@ import type { GossipEvent } from '../gossip/gossip-event.ts';
 import { type Keyring, keyFromBase64 } from '../gossip/keyring.ts';
 import type { JoinResult } from '../gossip/membership.ts';
 import type { ClockTimes, SnapshotContent } from '../gossip/serf/snapshot.ts';
-import { hostClock } from '../host/clock.ts';
 import { RealDisk } from '../host/disk.ts';
 import { FallbackDisk } from '../host/fallback-disk.ts';
-import { hostRandom } from '../host/random.ts';
 import { withPortAdvice } from './join-advice.ts';
 import { loadKeyring, saveKeyring } from './keyring-file.ts';
 import { SerfSnapshotFile } from './serf-snapshot-file.ts';
@@ -72,7 +72,13 @@ export class GossipHost {
     const { name, tags, label, advertise } = settings;
     this.#parts = parts;
     this.#gossip = new Gossip({
-      ...{ name, tags, label, config, keyring, clock: ports.clock, random: ports.random },
+      name,
+      tags,
+      label,
+      config,
+      keyring,
+      clock: ports.clock,
+      random: ports.random,
       advertise: { host: advertise.host, port: advertise.port || transport.local.port },
       send: transport.send,
       streams: transport,
@@ -191,14 +197,14 @@ export class GossipHost {
         this.#onQuery(event);
         break;
       case 'stall':
-        if (event.stallMs >= stallReportMs) channel.post({ notification: event });
+        if (event.stallMs >= stallReportMs) channel.post({ message: event });
         break;
       case 'keys-changed':
         channel.post({ ring: [...this.#parts.keyring.keys] });
         this.#saveKeys();
         break;
       default:
-        channel.post({ notification: event });
+        channel.post({ message: event });
     }
   }
 
@@ -268,7 +274,7 @@ export class GossipHost {
       .then(() => saveKeyring(ports.disk, path, keyring))
       .catch((error: unknown) => {
         const message = `cannot write the gossip keyring ${path}: ${messageOf(error)}`;
-        channel.post({ notification: { kind: 'disk', message } });
+        channel.post({ message: { kind: 'disk', message } });
       });
   }
 
@@ -300,7 +306,7 @@ async function openSnapshot(
   clocks: () => SnapshotContent['clocks'],
 ) {
   if (path === null) return null;
-  const onError = (message: string) => channel.post({ notification: { kind: 'disk', message } });
+  const onError = (message: string) => channel.post({ message: { kind: 'disk', message } });
   try {
     return await SerfSnapshotFile.open({ disk, clock, path, clocks, onError });
   } catch (error) {

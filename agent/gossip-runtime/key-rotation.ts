@@ -8,8 +8,8 @@
  * without the new key.
  */
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
+import type { Clock, Random } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Clock, Random } from '../../proto/ports.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { keyFromBase64, keyToBase64 } from '../gossip/keyring.ts';
 import type { KeyOperation } from '../gossip/serf/internal-queries.ts';

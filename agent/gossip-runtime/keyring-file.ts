@@ -1,7 +1,7 @@
 /** The gossip keyring on disk, as in Serf: a JSON list of base64 keys, the primary key first, with mode 0600. */
 import { dirname } from 'node:path';
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Disk } from '../../proto/ports.ts';
+import type { Disk } from '../../proto/host.ts';
 import { writeJsonAtomically } from '../../proto/store/atomic-file.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { Keyring, keyFromBase64, keyToBase64 } from '../gossip/keyring.ts';

@@ -43,7 +43,7 @@ export function watchMainThread(options: {
     } else {
       if (missed >= missedMax) {
         fireEvent(resumedEvent);
-        channel.post({ notification: { kind: 'main-stall', stallMs: missed * heartbeatIntervalMs } });
+        channel.post({ message: { kind: 'main-stall', stallMs: missed * heartbeatIntervalMs } });
       }
       missed = 0;
     }

@@ -2,7 +2,7 @@
  * Gossip tags of an agent. In a Consul cluster our agents look like Consul clients. They never have the role `consul`, or a Consul
  * leader would treat them as its servers. Our own tags begin with `rc_`.
  */
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { consulRevision, consulVersion } from '../../proto/version.ts';
 import type { Member } from '../gossip/membership.ts';
 

@@ -3,8 +3,8 @@
  * and then at the configured interval. The addresses of `start_join` are tried once, before the others.
  */
 import { messageOf } from '../../proto/errors.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { JoinResult } from '../gossip/membership.ts';
 

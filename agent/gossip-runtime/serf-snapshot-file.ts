@@ -3,7 +3,7 @@
  */
 import { dirname } from 'node:path';
 import { messageOf } from '../../proto/errors.ts';
-import type { Clock, Disk, Timer } from '../../proto/ports.ts';
+import type { Clock, Disk, Timer } from '../../proto/host.ts';
 import { writeFileAtomically } from '../../proto/store/atomic-file.ts';
 import type { MembershipChange } from '../gossip/membership.ts';
 import {

@@ -1,7 +1,7 @@
 /** Messages between the main thread and the gossip thread. They are plain data, because threads can only exchange copies. */
 import { type ErrorCode, ExpectedError, errorCodes } from '../../proto/errors.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import type { GossipConfig, GossipProfileName } from '../gossip/config.ts';
 import type { GossipEvent } from '../gossip/gossip-event.ts';
 import type {
@@ -67,7 +67,7 @@ export type ToThread =
   | { readonly responseTo: number; readonly payload: Uint8Array | null };
 
 /** Events for operators that are not membership changes. */
-export type GossipNotification =
+export type GossipThreadMessage =
   | Extract<
       GossipEvent,
       { kind: 'name-taken' | 'name-conflict' | 'rejected-packets' | 'observed-address' | 'stall' }
@@ -91,7 +91,7 @@ export type FromThread =
   /** The keyring has changed. */
   | { readonly ring: GossipKeys }
   | { readonly query: number; readonly name: string; readonly payload: Uint8Array; readonly from: string }
-  | { readonly notification: GossipNotification };
+  | { readonly message: GossipThreadMessage };
 
 /** One end of the connection between the threads. */
 export interface ThreadChannel<Out, In> {

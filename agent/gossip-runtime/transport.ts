@@ -1,7 +1,7 @@
 /** Port 8301: UDP packets and TCP streams on the same port, with limits for the number of connections and their duration. */
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { unmapIPv4 } from '../gossip/members/addresses.ts';
 import type { StreamFailure, StreamReader, Streams } from '../gossip/stream-transport.ts';

@@ -1,5 +1,5 @@
 /** Pings that wait for an ack. As in memberlist, an ack is matched by its sequence number and not by its sender. */
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 
 export interface AckHandler {
   /** Called once; the handler is removed before. */

@@ -1,7 +1,7 @@
 /** Decodes packets and streams and passes each message to the class that handles it. */
 import type { AckResp, PacketMessage, Ping, StreamMessage } from '../../proto/gossip/messages.ts';
 import { decodePacket } from '../../proto/gossip/packet.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { type IndirectPings, replyTo } from './detector/indirect-ping.ts';
 import type { MemberUpdates } from './detector/member-updates.ts';

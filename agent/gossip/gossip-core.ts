@@ -1,6 +1,6 @@
 /** The member tables, the ways to send, timers and settings: what nearly every class of the gossip core needs. */
 import type { DecryptOptions } from '../../proto/gossip/packet.ts';
-import type { Random } from '../../proto/ports.ts';
+import type { Random } from '../../proto/host.ts';
 import type { AckHandlers } from './ack-handlers.ts';
 import type { GossipConfig } from './config.ts';
 import type { Counters } from './counters.ts';

@@ -6,7 +6,7 @@
  * Targets are taken in turn from the member list, which every member keeps in its own random order. That spreads as well as
  * random targets, and no member gets the same broadcast from us twice before all others have got it once.
  */
-import type { Timer } from '../../proto/ports.ts';
+import type { Timer } from '../../proto/host.ts';
 import type { GossipCore } from './gossip-core.ts';
 
 /** Rounds that may follow each other without a pause. */

@@ -3,7 +3,7 @@
  * owner provides both, calls `receivePacket` and `acceptStream`, and gets events.
  */
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { encodeMeta } from './members/local-node.ts';
 import type { MemberRecord } from './members/node-records.ts';
 import type { Member, QueryRequest } from './membership.ts';

@@ -3,7 +3,7 @@
  * to it return promises. `members` and `self` read a copy that the thread updates.
  */
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 
 export type MemberState = 'alive' | 'suspect' | 'failed' | 'leaving' | 'left';
 

@@ -1,5 +1,5 @@
 /** What the owner of the gossip core provides. */
-import type { Clock, Endpoint, Random, Send } from '../../proto/ports.ts';
+import type { Clock, Endpoint, Random, Send } from '../../proto/host.ts';
 import type { GossipConfig } from './config.ts';
 import type { GossipEvent } from './gossip-event.ts';
 import type { Keyring } from './keyring.ts';

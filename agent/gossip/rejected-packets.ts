@@ -1,6 +1,6 @@
 /** Counts packets and streams that could not be decrypted or decoded, and reports them at most once a minute. */
 import type { DecodeErrorReason } from '../../proto/gossip/decode-error.ts';
-import type { Endpoint, Timer } from '../../proto/ports.ts';
+import type { Endpoint, Timer } from '../../proto/host.ts';
 import type { Counters } from './counters.ts';
 import type { Timers } from './timers.ts';
 

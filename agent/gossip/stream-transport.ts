@@ -2,7 +2,7 @@
  * TCP as the gossip core uses it: each connection carries one request and at most one response. The owner of the core provides
  * the sockets, timeouts and limits.
  */
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 
 /**
  * Why a stream ended early. `refused`: the host is up and no process listens on the port; `unreachable`: there is no route;

@@ -6,7 +6,7 @@
  * that acks waiting in the socket are read before a member is suspected. `nowMs` is therefore the time that the process ran.
  */
 import { assert } from '../../proto/assert.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import { type HeapEntry, TimerHeap } from './timer-heap.ts';
 
 /** Normal lateness of a timer. */

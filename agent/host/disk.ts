@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import type { Disk, DiskFile, OpenOptions } from '../../proto/ports.ts';
+import type { Disk, DiskFile, OpenOptions } from '../../proto/host.ts';
 import { Semaphore } from './semaphore.ts';
 
 const operationsMax = 3;

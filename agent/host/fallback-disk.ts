@@ -3,7 +3,7 @@
  * seconds it tries to write them to the real disk, and uses that disk again when this succeeds. A restart before that loses the
  * changes.
  */
-import type { Clock, Disk, DiskFile, OpenOptions } from '../../proto/ports.ts';
+import type { Clock, Disk, DiskFile, OpenOptions } from '../../proto/host.ts';
 import { writeFileAtomically } from '../../proto/store/atomic-file.ts';
 import { MemoryDisk } from './memory-disk.ts';
 

@@ -1,5 +1,5 @@
 /** A disk in memory, for `--dev` and for agents whose real disk fails. Folders exist when they contain a file. */
-import type { Disk, DiskFile, OpenOptions } from '../../proto/ports.ts';
+import type { Disk, DiskFile, OpenOptions } from '../../proto/host.ts';
 
 export class MemoryDisk implements Disk {
   readonly #files = new Map<string, MemoryFile>();

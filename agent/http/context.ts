@@ -1,6 +1,6 @@
 /** Everything that the HTTP API needs from its agent. Tests replace any part of it. */
 
-import type { Clock, Random } from '../../proto/ports.ts';
+import type { Clock, Random } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
@@ -11,8 +11,8 @@ import type { Membership } from '../gossip/membership.ts';
 import type { KeyOperation } from '../gossip/serf/internal-queries.ts';
 import type { KeyReport } from '../gossip/serf/key-manager.ts';
 import type { CheckEventSender } from '../gossip-events/check-event-sender.ts';
+import type { ObservedAddress } from '../gossip-events/gossip-messages.ts';
 import type { LocalEvents } from '../gossip-events/local-events.ts';
-import type { ObservedAddress } from '../gossip-events/notifications.ts';
 import type { RecentUserEvents } from '../gossip-events/user-events.ts';
 import type { KeyRotation } from '../gossip-runtime/key-rotation.ts';
 import type { LocalServices } from '../local/local-services.ts';

@@ -2,8 +2,9 @@
  * Reports jumps of the wall clock, after the time was set or the host was suspended. The event log has wall clock times, so this
  * explains times that are out of order.
  */
+
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 

@@ -3,8 +3,8 @@
 import { CheckRunner } from '../../checks/runner.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
+import type { Clock, Disk, Random, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Disk, Random, Timer } from '../../proto/ports.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
@@ -16,7 +16,7 @@ import { LocalState, type PersistedRows } from './local-state.ts';
 import type { MaintenanceReasons } from './maintenance.ts';
 import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations, type StoredValue } from './registrations.ts';
-import { JournalReplay, reconcileCheckStates } from './replay-journal.ts';
+import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
 
 /** A crash loses the counters of checks since the last save. Status changes are in the journal. */
 const saveMs = 15_000;

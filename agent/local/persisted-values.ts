@@ -5,7 +5,7 @@
  */
 import { assert } from '../../proto/assert.ts';
 import type { ExpectedError } from '../../proto/errors.ts';
-import type { Clock, Disk, Timer } from '../../proto/ports.ts';
+import type { Clock, Disk, Timer } from '../../proto/host.ts';
 import { readJson, writeJsonAtomically } from '../../proto/store/atomic-file.ts';
 import { readError, writeError } from '../../proto/store/disk-errors.ts';
 import type { StoredValue } from './registrations.ts';

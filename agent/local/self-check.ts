@@ -1,5 +1,5 @@
 /** A check for repeated problems of the agent: critical after a report, and passing when there was no report for some time. */
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
 import type { LocalState } from './local-state.ts';
 

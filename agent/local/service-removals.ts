@@ -5,7 +5,7 @@
 
 import type { CheckView } from '../../checks/reports.ts';
 import { firstRunMsMax } from '../../checks/schedule.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import { afterRunning } from '../../proto/running-time.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 

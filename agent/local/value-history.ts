@@ -4,7 +4,7 @@
  */
 import type { Metric } from '../../checks/perfdata.ts';
 import type { RunReport } from '../../checks/reports.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { ValueSeries } from '../../proto/rpc.ts';
 
 /** Of one check; further metrics are not kept. */
@@ -43,7 +43,9 @@ export class ValueHistory {
     const key = `${check}\n${name}`;
     const latest = { unit, warning, critical };
     const known = this.#values.get(key) ?? {
-      ...{ check, name, latest },
+      check,
+      name,
+      latest,
       rings: resolutions.map(({ stepMs, steps }) => new Ring(stepMs, steps)),
     };
     known.latest = latest;

@@ -1,7 +1,7 @@
 /** RPC methods that a server calls on this agent, over the connection that the agent opened. */
 import { ExpectedError } from '../../proto/errors.ts';
+import type { Handlers } from '../../proto/rpc/client.ts';
 import type { RpcCalls, RpcPeer } from '../../proto/rpc.ts';
-import type { Handlers } from '../../server/rpc/client.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/remote-work.ts';
 import type { NodeIdCheck } from './node-id-check.ts';

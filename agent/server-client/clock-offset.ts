@@ -1,7 +1,7 @@
 /** Offset of the wall clock of this host from that of the leader, measured with one request (Cristian's algorithm, 1989). */
 import type { LeaderClock } from '../../checks/types/clock.ts';
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 
 export function leaderClock(rpc: Rpc, clock: Clock): LeaderClock {

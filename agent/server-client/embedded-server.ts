@@ -1,11 +1,12 @@
 /** Types for the server in the process of an agent. The command line passes in the function that starts it, so client agents
  * do not load server code. */
+
+import type { Clock, Disk, Endpoint, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Disk, Endpoint, Random } from '../../proto/ports.ts';
+import type { Handlers, StreamNetwork } from '../../proto/rpc/client.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
-import type { Handlers, StreamNetwork } from '../../server/rpc/client.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { Membership } from '../gossip/membership.ts';
 

@@ -1,7 +1,7 @@
 /** Reads the event log as one stream: when a server fails, the stream continues at another one after the last offset. */
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Clock } from '../../proto/ports.ts';
 import type { EventFilter, Rpc, ServerStatus } from '../../proto/rpc.ts';
 import type { StreamRecord } from '../../proto/schema/event.ts';
 import { positionOf } from '../../proto/schema/stream-position.ts';

@@ -9,10 +9,10 @@
  * paused while the other started), it is the one that the other servers are connected to.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import type { Clock, Endpoint, Random, Timer } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Clock, Endpoint, Random, Timer } from '../../proto/ports.ts';
+import { connectRpc, type RpcHost } from '../../proto/rpc/client.ts';
 import type { NodeIdClaim, NodeIdHolder, Rpc } from '../../proto/rpc.ts';
-import { connectRpc, type RpcHost } from '../../server/rpc/client.ts';
 
 /** Time for all servers together, so that unreachable servers do not delay the start. */
 const askTimeoutMs = 2_000;

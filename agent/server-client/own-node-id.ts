@@ -1,12 +1,12 @@
 /** Runs the check for copied data directories: selects the servers to ask and the time, and logs the result. */
 import { messageOf } from '../../proto/errors.ts';
+import type { Clock, Endpoint, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Endpoint, Random } from '../../proto/ports.ts';
+import { makeRpcHost, type StreamNetwork } from '../../proto/rpc/client.ts';
 import type { NodeIdClaim } from '../../proto/rpc.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
-import { makeRpcHost, type StreamNetwork } from '../../server/rpc/client.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { ConflictingNode } from '../gossip/gossip-event.ts';
 import type { Member, Membership } from '../gossip/membership.ts';

@@ -4,18 +4,18 @@
  * disk are tried.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Clock, Endpoint, Random, Timer } from '../../proto/ports.ts';
+import type { Clock, Endpoint, Random, Timer } from '../../proto/host.ts';
+import type { RpcConnection } from '../../proto/rpc/client.ts';
 import type {
   CallMethod,
   CallOptions,
-  NotificationMethod,
+  MessageMethod,
   Rpc,
   RpcCalls,
-  RpcNotifications,
+  RpcMessages,
   RpcStreams,
   StreamMethod,
 } from '../../proto/rpc.ts';
-import type { RpcConnection } from '../../server/rpc/client.ts';
 
 /** Delay between two rounds over all servers; doubled each time up to the maximum. */
 const retryMsMin = 250;
@@ -156,8 +156,8 @@ export class ServerPool implements Rpc {
     }
   }
 
-  notify<M extends NotificationMethod>(method: M, params: RpcNotifications[M]): void {
-    this.#current?.connection.notify(method, params);
+  send<M extends MessageMethod>(method: M, params: RpcMessages[M]): void {
+    this.#current?.connection.send(method, params);
   }
 
   /** True when another server may be able to answer; the next call uses that one. */
@@ -289,7 +289,7 @@ function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['para
     'status',
     'leader.time',
     'journal.deliver',
-    'gossip.outages',
+    'gossip.absences',
     'journal.digest',
     'journal.compare',
     'snapshot.restore',

@@ -1,8 +1,9 @@
 /** Connects a client agent to its servers. The first server that accepts it decides which cluster it belongs to. */
+
+import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Random } from '../../proto/ports.ts';
+import { connectRpc, type Handlers, makeRpcHost, type StreamNetwork } from '../../proto/rpc/client.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
-import { connectRpc, type Handlers, makeRpcHost, type StreamNetwork } from '../../server/rpc/client.ts';
 import type { Membership } from '../gossip/membership.ts';
 import { knownServers, otherDatacenterReason } from './known-servers.ts';
 import type { NodeIdCheck } from './node-id-check.ts';

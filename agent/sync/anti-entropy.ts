@@ -11,8 +11,8 @@
  * There is one request at a time: a comparison that overtook a batch would set the catalog back for a moment.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import type { Clock, Random, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Random, Timer } from '../../proto/ports.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
 import { revisionBefore } from '../../proto/schema/journal-revision.ts';

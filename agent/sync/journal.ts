@@ -10,7 +10,7 @@
  * The size is limited. The oldest records are dropped, and one `lost` record tells the servers how many.
  */
 import type { ExpectedError } from '../../proto/errors.ts';
-import type { Clock, Disk, Random } from '../../proto/ports.ts';
+import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { JournalDraft, JournalRecord } from '../../proto/schema/journal.ts';
 import type { LogCorruption } from '../../proto/store/disk-errors.ts';
 import type { LogRecord, StoredRecord } from '../../proto/store/record.ts';
@@ -23,7 +23,7 @@ import {
   encodeEntry,
   encodeHeader,
   JournalState,
-} from './journal-replay.ts';
+} from './journal-file.ts';
 
 export interface JournalPorts {
   readonly disk: Disk;

@@ -8,8 +8,8 @@
  * | no | yes | killed when all runs are over that were active when it was first seen |
  * | no | no | not found |
  */
-import type { ControlGroup, ScriptProcess, ScriptProcesses } from '../../proto/check-ports.ts';
-import type { Clock, Random, Timer } from '../../proto/ports.ts';
+import type { ControlGroup, ScriptProcess, ScriptProcesses } from '../../proto/check-host.ts';
+import type { Clock, Random, Timer } from '../../proto/host.ts';
 
 /** Environment variable whose value names the run. */
 export const runVariable = 'ROLLCALL_RUN';

@@ -1,6 +1,6 @@
 /** Runs programs of checks with a clean environment, as the configured user, and kills everything that they leave behind. */
-import type { HostFacts } from '../../proto/check-ports.ts';
-import type { Spawner, SpawnRequest, SpawnResult } from '../../proto/ports.ts';
+import type { HostFacts } from '../../proto/check-host.ts';
+import type { Spawner, SpawnRequest, SpawnResult } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { RunContext } from '../types/check-type.ts';
 import { OrphanReaper, type OrphanReaperOptions, runVariable } from './orphan-reaper.ts';
@@ -51,7 +51,7 @@ interface Identity {
 
 const isInitReason =
   'refused to run scripts: rollcall is PID 1 and cannot reap orphaned processes; start it with an init process ' +
-  '(docker run --init), or with agent/host/process/init.sh';
+  '(docker run --init), or with checks/host/process/init.sh';
 
 export class Sandbox {
   readonly #options: SandboxOptions;

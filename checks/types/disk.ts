@@ -1,7 +1,7 @@
 /** Checks how full a file system is, in bytes and inodes, and whether it is mounted as /etc/fstab says. */
-import type { HostFacts } from '../../proto/check-ports.ts';
+import type { HostFacts } from '../../proto/check-host.ts';
 import { messageOf } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { findOpenFileError } from '../open-file-limits.ts';
 import { type CheckType, critical } from './check-type.ts';

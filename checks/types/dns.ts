@@ -1,5 +1,5 @@
 /** Checks that a name has DNS records, and that the expected ones are among them. */
-import type { Resolver } from '../../proto/check-ports.ts';
+import type { Resolver } from '../../proto/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import { type CheckType, critical, passing } from './check-type.ts';

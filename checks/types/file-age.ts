@@ -1,7 +1,7 @@
 /** Checks how long ago a file was modified, for example a backup. */
-import type { HostFacts } from '../../proto/check-ports.ts';
+import type { HostFacts } from '../../proto/check-host.ts';
 import { messageOf } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import { type CheckType, critical, warning } from './check-type.ts';

@@ -1,5 +1,5 @@
 /** Compares an HTTP response to the `assert` key of a check. */
-import type { HttpResponse } from '../../proto/check-ports.ts';
+import type { HttpResponse } from '../../proto/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
 import { textOf } from '../output-buffer.ts';
 

@@ -1,7 +1,7 @@
 /** Sends an HTTP request. As in Consul, 2xx is passing, 429 is warning and the rest critical, unless `assert` says otherwise. */
 import { STATUS_CODES } from 'node:http';
-import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/check-ports.ts';
-import type { Clock } from '../../proto/ports.ts';
+import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/check-host.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { firstBytes, textOf } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';

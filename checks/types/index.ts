@@ -1,7 +1,7 @@
 /** All check types. Each is loaded when a check first uses it. */
-import type { Dialer, HostFacts, Http2Client, HttpClient, Resolver } from '../../proto/check-ports.ts';
+import type { Dialer, HostFacts, Http2Client, HttpClient, Resolver } from '../../proto/check-host.ts';
+import type { Clock } from '../../proto/host.ts';
 import { loadSafely } from '../../proto/open-files.ts';
-import type { Clock } from '../../proto/ports.ts';
 import type { CheckSpec, CheckTypeName, SpecOf } from '../../proto/schema/definitions.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
 import type { Sandbox } from '../script/sandbox.ts';
@@ -9,7 +9,7 @@ import type { AliasSource } from './alias.ts';
 import type { CheckType, CheckTypes } from './check-type.ts';
 import type { LeaderClock } from './clock.ts';
 
-export interface CheckTypePorts {
+export interface CheckHost {
   readonly clock: Clock;
   readonly sandbox: Sandbox;
   readonly http: HttpClient;
@@ -28,7 +28,7 @@ type RunnableName = Exclude<CheckTypeName, 'ttl'>;
 
 type Entry<Name extends RunnableName> = readonly [
   runClass: RunClass,
-  load: (ports: CheckTypePorts) => Promise<CheckType<SpecOf<Name>>>,
+  load: (ports: CheckHost) => Promise<CheckType<SpecOf<Name>>>,
 ];
 
 const entries: { readonly [Name in RunnableName]: Entry<Name> } = {
@@ -55,7 +55,7 @@ const entries: { readonly [Name in RunnableName]: Entry<Name> } = {
   clock: ['network', async ({ leaderClock }) => (await import('./clock.ts')).clockCheck(leaderClock)],
 };
 
-export function checkTypes(ports: CheckTypePorts): CheckTypes {
+export function checkTypes(ports: CheckHost): CheckTypes {
   const cache = new Map<CheckTypeName, Promise<CheckType<CheckSpec>>>();
   return {
     classOf: (name) => (name === 'ttl' ? 'host' : entries[name][0]),

@@ -1,5 +1,5 @@
 /** Checks how much memory of the host is used, without the memory that the kernel can free (`MemAvailable`). */
-import type { HostFacts } from '../../proto/check-ports.ts';
+import type { HostFacts } from '../../proto/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { CheckType } from './check-type.ts';
 import { compareToThresholds, metric, sizeText } from './thresholds.ts';

@@ -1,4 +1,4 @@
-import { NetworkError } from '../../proto/check-ports.ts';
+import { NetworkError } from '../../proto/check-host.ts';
 import { type CheckResult, critical } from './check-type.ts';
 
 /** The result of a check whose connection failed. Other errors are bugs and are thrown again. */

@@ -1,5 +1,5 @@
 /** Checks how many processes of a program run, including those in containers of this host. */
-import type { HostFacts } from '../../proto/check-ports.ts';
+import type { HostFacts } from '../../proto/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckType, critical, passing, warning } from './check-type.ts';
 import { type RealPath, runsProgram } from './process-match.ts';

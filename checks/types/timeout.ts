@@ -1,4 +1,4 @@
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import { afterRunning } from '../../proto/running-time.ts';
 
 /** Resolves with null when `promise` has not settled after `timeoutMs`. The operation itself continues. */

@@ -1,6 +1,6 @@
 /** Checks that the certificate of a server is trusted, and for how many days it is still valid. */
-import type { Dialer } from '../../proto/check-ports.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Dialer } from '../../proto/check-host.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { type CheckType, critical, passing, warning } from './check-type.ts';

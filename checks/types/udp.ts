@@ -2,7 +2,7 @@
  * Sends an empty datagram. It is critical when the port is closed (ICMP "port unreachable"). No response is passing, because
  * most UDP services ignore an empty datagram; in Consul, a check of such a service never becomes passing.
  */
-import type { Dialer } from '../../proto/check-ports.ts';
+import type { Dialer } from '../../proto/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { type CheckType, passing } from './check-type.ts';

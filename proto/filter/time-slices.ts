@@ -1,6 +1,6 @@
 /** Splits long computations for clients into slices, so that Raft, gossip and checks can run in between. */
 import { ExpectedError } from '../errors.ts';
-import type { Clock } from '../ports.ts';
+import type { Clock } from '../host.ts';
 
 /** Length of a slice. Raft heartbeats are 100 ms apart. */
 const sliceMsMax = 10;

@@ -71,7 +71,7 @@ export const commandBody = z.discriminatedUnion('kind', [
    * The node was gone and has returned while there was no leader. Unix milliseconds of the leader's clock.
    */
   z.object({
-    kind: z.literal('node.outage'),
+    kind: z.literal('node.absence'),
     v: z.literal(1),
     node: z.string(),
     nodeId: z.string(),

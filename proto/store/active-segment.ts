@@ -1,6 +1,6 @@
 /** The last segment of a log, to which records are appended. Starts a new segment when it is full. */
 import { assert } from '../assert.ts';
-import type { DiskFile } from '../ports.ts';
+import type { DiskFile } from '../host.ts';
 import { type LogRecord, recordHeaderBytes, writeRecord } from './record.ts';
 import { indexStride } from './scan.ts';
 import {

@@ -1,5 +1,5 @@
 /** Replaces small files atomically. */
-import type { Disk } from '../ports.ts';
+import type { Disk } from '../host.ts';
 
 /** After a crash the file has the old or the new content. Rejects with the error of the disk. */
 export async function writeFileAtomically(

@@ -4,7 +4,7 @@
  * acknowledged. Format: u32 "HINT", u48 position, u32 checksum of both.
  */
 import { crc32 } from 'node:zlib';
-import type { Clock, Disk, DiskFile, Timer } from '../ports.ts';
+import type { Clock, Disk, DiskFile, Timer } from '../host.ts';
 
 const magic = 0x544e4948;
 const hintBytes = 14;

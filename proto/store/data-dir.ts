@@ -9,7 +9,7 @@
  * and both agents run, the copy gets a new id (`takeNewId`).
  */
 import { ExpectedError, messageOf } from '../errors.ts';
-import type { Clock, Disk, Random } from '../ports.ts';
+import type { Clock, Disk, Random } from '../host.ts';
 import { isUuid, makeUuid } from '../text/uuid.ts';
 import { isRecord } from '../type-guards.ts';
 import { readJson, writeJsonAtomically } from './atomic-file.ts';

@@ -3,7 +3,7 @@
  * Damage is only reported; `SegmentLog.setAside` removes it.
  */
 import { ExpectedError } from '../errors.ts';
-import type { DiskFile } from '../ports.ts';
+import type { DiskFile } from '../host.ts';
 import { type LogCorruption, writeError } from './disk-errors.ts';
 import { findDurableBehind, markerType } from './record.ts';
 import { readMarker, type ScannedMarker, type ScanVisitor, scanSegment } from './scan.ts';

@@ -1,5 +1,5 @@
 /** Names of log files, and how they are created and read. */
-import type { Disk, DiskFile } from '../ports.ts';
+import type { Disk, DiskFile } from '../host.ts';
 import { markerType, recordHeaderBytes, writeRecord } from './record.ts';
 import { encodeMarker, type Marker } from './scan.ts';
 

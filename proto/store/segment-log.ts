@@ -8,7 +8,7 @@
  */
 import { assert } from '../assert.ts';
 import { ExpectedError } from '../errors.ts';
-import type { Clock, Disk } from '../ports.ts';
+import type { Clock, Disk } from '../host.ts';
 import { ActiveSegment, type Group, type HeaderFactory } from './active-segment.ts';
 import { CommitHint } from './commit-hint.ts';
 import { damaged, type LogCorruption, readError, writeError } from './disk-errors.ts';

@@ -1,7 +1,7 @@
 /** Reads and verifies records in segment files. */
 import { assert } from '../assert.ts';
 import { ExpectedError } from '../errors.ts';
-import type { Disk, DiskFile } from '../ports.ts';
+import type { Disk, DiskFile } from '../host.ts';
 import { damaged, readError } from './disk-errors.ts';
 import { parseRecord, recordEnd, recordHeaderBytes, type StoredRecord } from './record.ts';
 import { indexStride, readMarker, scanSegment } from './scan.ts';

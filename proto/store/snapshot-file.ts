@@ -11,7 +11,7 @@ import { createHash, type Hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { assert } from '../assert.ts';
 import { decode, encode } from '../codec.ts';
-import type { Disk, DiskFile } from '../ports.ts';
+import type { Disk, DiskFile } from '../host.ts';
 import type { SnapshotMeta } from '../raft.ts';
 
 export interface SnapshotHeader {

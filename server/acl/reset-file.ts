@@ -3,8 +3,8 @@
  * that the refusal names into the file `acl-bootstrap-reset` in the data directory of the leader.
  */
 import { dirname } from 'node:path';
-import type { Disk } from '../../proto/ports.ts';
-import type { ServerFolder } from '../ports.ts';
+import type { Disk } from '../../proto/host.ts';
+import type { ServerFolder } from '../host.ts';
 
 export interface AclReset {
   /** The index in the file; 0 without a file. */

@@ -3,7 +3,7 @@ import { Access, anonymousId, anonymousSecret } from '../../proto/acl/access.ts'
 import { Authorizer, type DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { hashSecret } from '../../proto/acl/secret.ts';
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { ResolvedToken } from '../../proto/rpc.ts';
 import type { AclToken, PolicyRule } from '../../proto/schema/acl.ts';
 import type { AclState } from '../fsm/acl-state.ts';

@@ -1,6 +1,7 @@
 /** Tells readers when the result of their query has changed: they wait for its topics (`Indexes`), so other changes cost them nothing. */
+
+import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Clock } from '../../proto/ports.ts';
 import type { CatalogQuery } from '../../proto/rpc.ts';
 import type { Catalog } from './catalog.ts';
 import { indexOf, topicsOf } from './query.ts';

@@ -3,7 +3,7 @@
  * they are dropped when one follows. This halves the messages between servers. The commit of a single write is not delayed, because
  * subscribers and blocking queries at the followers wait for it.
  */
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { RaftMessage, ServerId } from '../../proto/raft.ts';
 
 /** Roughly the time after which a client sends its next write. */

@@ -4,8 +4,8 @@
  *     snapshot ──▶ Raft log after the snapshot ──▶ state machine ──▶ event log ──▶ Raft core ──▶ `RaftNode`
  */
 import { ExpectedError } from '../../proto/errors.ts';
+import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Disk, Random } from '../../proto/ports.ts';
 import type { Entry, Membership, RaftMessage, ServerId } from '../../proto/raft.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
 import { writeError } from '../../proto/store/disk-errors.ts';

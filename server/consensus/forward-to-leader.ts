@@ -3,7 +3,7 @@
  * Without a leader it waits and tries again, because most elections take less than two seconds.
  */
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { ServerId } from '../../proto/raft.ts';
 import type { Rpc, RpcPeer } from '../../proto/rpc.ts';
 import type { Consensus } from './consensus.ts';

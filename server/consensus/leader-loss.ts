@@ -1,5 +1,5 @@
 /** Detects that this server has had no leader for longer than an election takes. */
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { SoftState } from '../raft/ready.ts';
 import type { RaftNode } from './raft-node.ts';
 

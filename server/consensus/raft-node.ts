@@ -5,7 +5,7 @@
  * Several writes can be pending at once. Messages that depend on a write are sent when it is durable.
  */
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { Entry, RaftMessage, ServerId } from '../../proto/raft.ts';
 import type { IdempotencyKey } from '../../proto/rpc.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';

@@ -15,13 +15,13 @@
  */
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Disk } from '../../proto/ports.ts';
+import type { Disk } from '../../proto/host.ts';
 import type { Entry, HardState, ServerId } from '../../proto/raft.ts';
 import type { ClusterIdentity } from '../../proto/rpc.ts';
 import { EventLog } from '../events/event-log.ts';
 import { encodeCommand } from '../fsm/commands/index.ts';
 import { Fsm } from '../fsm/fsm.ts';
-import type { ServerFolder } from '../ports.ts';
+import type { ServerFolder } from '../host.ts';
 import { encodeMembership } from '../raft/membership.ts';
 import { RaftLogStore } from '../storage/raft-log-store.ts';
 import { SnapshotStore } from '../storage/snapshot-store.ts';

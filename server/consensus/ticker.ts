@@ -2,7 +2,7 @@
  * Ticks for the Raft core. After a pause of the process there is only one late tick, however long the pause was: no messages
  * could be received in that time, so missing heartbeats mean nothing.
  */
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 
 export class Ticker {
   readonly #clock: Clock;

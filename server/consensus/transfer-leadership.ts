@@ -1,6 +1,6 @@
 /** Transfers leadership to another voter: when this server stops, or when an operator requests it. */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { ServerId } from '../../proto/raft.ts';
 import type { PeerStatus } from '../raft/ready.ts';
 import type { RaftNode } from './raft-node.ts';

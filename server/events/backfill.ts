@@ -5,8 +5,8 @@
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { everyEvent } from '../../proto/filter/event-filter.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
 import type { ServerId } from '../../proto/raft.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';

@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Disk } from '../../proto/ports.ts';
+import type { Disk } from '../../proto/host.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { LogCorruption } from '../../proto/store/disk-errors.ts';
 import { type Gap, gapAt, nextOffsetAfterGap } from '../fsm/offset-gaps.ts';

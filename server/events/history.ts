@@ -1,6 +1,6 @@
 /** History of one check, node or service from the event log: status changes, their number and the uptime. */
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { HistoryAnswer, HistoryQuery, HistorySpan, ServiceHistoryAnswer } from '../../proto/rpc.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';

@@ -11,7 +11,7 @@
 import { crc32 } from 'node:zlib';
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
-import type { Clock, Disk } from '../../proto/ports.ts';
+import type { Clock, Disk } from '../../proto/host.ts';
 import { type LogCorruption, readError, writeError } from '../../proto/store/disk-errors.ts';
 import { type LogLocation, listSegments, segmentPath } from '../../proto/store/segment-files.ts';
 import { SegmentLog } from '../../proto/store/segment-log.ts';

@@ -6,8 +6,8 @@
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
+import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Clock } from '../../proto/ports.ts';
 import type { HealthEvent, StreamNotice } from '../../proto/schema/event.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';
 import { type PageLimits, StoredEvent } from './event-cache.ts';

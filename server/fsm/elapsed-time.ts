@@ -6,7 +6,7 @@
  * that it has applied, and so does the next leader. Time while no server runs is not counted: data can be kept longer than
  * configured, but not shorter.
  */
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 
 export class ElapsedTime {
   readonly #clock: Pick<Clock, 'nowMs'>;

@@ -5,8 +5,8 @@
  */
 
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
 import type { Membership, ServerId } from '../../proto/raft.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
 import type { AutopilotConfig } from '../../proto/schema/command.ts';

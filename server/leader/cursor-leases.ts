@@ -6,7 +6,7 @@
  * event.
  */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { CursorStatus } from '../../proto/rpc.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
 import { countEvents } from '../fsm/offset-gaps.ts';

@@ -2,7 +2,7 @@
  * Evidence that agents reported for failed nodes. It can arrive before or after gossip reports the failure, so the leader waits
  * a short time for it before it writes the event.
  */
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 
 export interface ReportedEvidence {
   readonly node: string;

@@ -1,8 +1,8 @@
 /** Creates the management token that the configuration names (`acl.tokens.initial_management`), unless it exists. */
 import { hashSecret } from '../../proto/acl/secret.ts';
 import { isExpected, messageOf } from '../../proto/errors.ts';
+import type { Clock, Random, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Random, Timer } from '../../proto/ports.ts';
 import type { TokenInput } from '../../proto/schema/acl.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';

@@ -4,8 +4,8 @@
  */
 import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { isExpected, messageOf } from '../../proto/errors.ts';
+import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Random } from '../../proto/ports.ts';
 import type { ServerId } from '../../proto/raft.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { Consensus } from '../consensus/consensus.ts';
@@ -17,7 +17,7 @@ import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import { CursorLeases } from './cursor-leases.ts';
 import { InitialToken } from './initial-token.ts';
 import { LinkKey } from './link-key.ts';
-import { MissedOutages } from './missed-outages.ts';
+import { MissedAbsences } from './missed-absences.ts';
 import { OutageWatch } from './outage-watch.ts';
 import { CommandLevelRaiser } from './raise-command-level.ts';
 import { Reconcile, type ReconcileLimits } from './reconcile.ts';
@@ -56,7 +56,7 @@ export interface LeaderTasksPorts {
 export class LeaderTasks {
   readonly reconcile: Reconcile;
   readonly syncWatch: SyncWatch;
-  readonly outages: MissedOutages;
+  readonly absences: MissedAbsences;
   readonly autopilot: Autopilot;
   readonly cursors: CursorLeases;
   readonly commandLevel: CommandLevelRaiser;
@@ -81,7 +81,7 @@ export class LeaderTasks {
     const elapsedMs = () => raftNode.elapsedMs;
     this.reconcile = new Reconcile({ ...common, datacenter, state, elapsedMs }, limits.reconcile);
     this.syncWatch = new SyncWatch({ ...common, state });
-    this.outages = new MissedOutages({ clock, state, propose: common.propose });
+    this.absences = new MissedAbsences({ clock, state, propose: common.propose });
     this.autopilot = new Autopilot(
       {
         ...common,
@@ -127,7 +127,9 @@ export class LeaderTasks {
       state: () => fsm.state.acl,
     });
     this.heartbeat = new Heartbeat({
-      ...{ clock, logger, notify: ports.notify },
+      clock,
+      logger,
+      notify: ports.notify,
       confirmLeader: () => raftNode.readBarrier('consistent'),
     });
   }
@@ -167,7 +169,7 @@ export class LeaderTasks {
     return [
       this.reconcile,
       this.syncWatch,
-      this.outages,
+      this.absences,
       this.autopilot,
       this.commandLevel,
       this.cursors,

@@ -1,6 +1,6 @@
 /** Creates the key that signs links in notifications, once per cluster. */
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock, Random, Timer } from '../../proto/ports.ts';
+import type { Clock, Random, Timer } from '../../proto/host.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
 import { levelOf } from '../fsm/command-level.ts';
 import type { State } from '../fsm/state.ts';

@@ -4,7 +4,7 @@
  */
 import { isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { StoredEvent } from '../events/event-cache.ts';

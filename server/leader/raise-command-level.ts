@@ -3,7 +3,7 @@
  * a server that supports only a lower one cannot join any more.
  */
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { Membership, ServerId } from '../../proto/raft.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';

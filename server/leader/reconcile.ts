@@ -5,8 +5,8 @@
  * lost.
  */
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';

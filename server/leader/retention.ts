@@ -3,7 +3,7 @@
  * events and subscribers get the same gap.
  */
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
 import { addOffsets, countEvents } from '../fsm/offset-gaps.ts';
 import type { EventCount } from '../fsm/state.ts';

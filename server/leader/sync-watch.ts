@@ -4,8 +4,8 @@
  * of the agent removes it, like every check that the agent does not have.
  */
 import { isExpected, messageOf } from '../../proto/errors.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
 import { agentSync } from '../../proto/schema/constants.ts';
@@ -73,8 +73,15 @@ export class SyncWatch {
     const { logger, propose } = this.#ports;
     const output = `The agent of ${name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
     const check = {
-      ...{ node: name, id: agentSync, name: 'Agent sync', type: 'sync', output, definition: {} },
-      ...{ serviceId: '', serviceName: '', serviceTags: [] },
+      node: name,
+      id: agentSync,
+      name: 'Agent sync',
+      type: 'sync',
+      output,
+      definition: {},
+      serviceId: '',
+      serviceName: '',
+      serviceTags: [],
       notes:
         'Usual causes: the RPC port of the servers is blocked, or they reject the certificate or token of the agent.',
       // With `critical`, one expired token would remove the services of all agents from DNS.

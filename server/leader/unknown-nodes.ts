@@ -3,7 +3,7 @@
  * started. The leader asks other members for their state.
  */
 
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { MemberReport } from '../../proto/schema/member-report.ts';
 import { type GossipView, isUp } from '../gossip-view.ts';

@@ -181,7 +181,13 @@ export class NotifyCore {
     const detail = result.kind === 'delivered' ? result.detail : result.reason;
     this.#changes.remove(noticeKey(sequence), unitOf(notice));
     const recent: RecentNotification = {
-      ...{ sequence, receiver, incident, number, kind, title, detail },
+      sequence,
+      receiver,
+      incident,
+      number,
+      kind,
+      title,
+      detail,
       atMs: now.wallMs,
       result: outcome,
     };

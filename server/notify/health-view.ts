@@ -114,7 +114,13 @@ function failedNode({ nodeExits, events }: Readonly<State>, { name }: NodeRow): 
   const exit = nodeExits.get(name);
   const offset = exit?.offset || events.last;
   return {
-    ...{ kind: 'problem', node: name, service: '', check: '', status: 'failed', output: '', offset },
+    kind: 'problem',
+    node: name,
+    service: '',
+    check: '',
+    status: 'failed',
+    output: '',
+    offset,
     atMs: exit?.endedMs[0] ?? events.timeMs,
     id: exit?.offset ? `${offset}` : `${offset}-${digestOf(name)}`,
   };

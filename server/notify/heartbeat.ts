@@ -3,8 +3,8 @@
  * requests end, for example because all servers are down.
  */
 import { isExpected, messageOf } from '../../proto/errors.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
 import type { NotifyPorts } from './notify-task.ts';
 
 export interface HeartbeatPorts {

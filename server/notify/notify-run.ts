@@ -2,9 +2,9 @@
 
 import { setMaxListeners } from 'node:events';
 import { isExpected } from '../../proto/errors.ts';
+import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
-import type { Clock, Random } from '../../proto/ports.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { StoredEvent } from '../events/event-cache.ts';
@@ -134,7 +134,9 @@ export class NotifyRun {
     );
     const core = new NotifyCore(
       {
-        ...{ config: this.#config, receivers, logId: events.logId },
+        config: this.#config,
+        receivers,
+        logId: events.logId,
         health: healthView(state),
         random: () => random.unit(),
       },

@@ -3,9 +3,9 @@
  * the servers that are left only the one with the lowest id sends, and it repeats what was not delivered.
  */
 import { messageOf } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Clock } from '../../proto/ports.ts';
 import type { ServerId } from '../../proto/raft.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
@@ -103,20 +103,16 @@ export class QuorumAlarm {
       .members()
       .filter((member) => member.server !== null && !isReachable(member))
       .map((member) => ({
-        ...{
-          node: member.name,
-          service: '',
-          check: '',
-          name: '',
-          status: member.state,
-          output: '',
-          offset: 0,
-        },
-        ...{
-          sinceMs: Math.min(member.sinceMs, createdMs),
-          resolvedMs: null,
-          labels: { datacenter: member.datacenter },
-        },
+        node: member.name,
+        service: '',
+        check: '',
+        name: '',
+        status: member.state,
+        output: '',
+        offset: 0,
+        sinceMs: Math.min(member.sinceMs, createdMs),
+        resolvedMs: null,
+        labels: { datacenter: member.datacenter },
       }));
     return { incident: `quorum-${lastTerm()}`, alerts, total: alerts.length, createdMs };
   }

@@ -15,7 +15,7 @@
  * The same inputs always give the same outputs.
  */
 import { assert } from '../../proto/assert.ts';
-import type { Random } from '../../proto/ports.ts';
+import type { Random } from '../../proto/host.ts';
 import type { HardState, Membership, RaftMessage, ServerId, SnapshotMeta } from '../../proto/raft.ts';
 import { countOwnVote, startPreVote, stepCandidate } from './candidate.ts';
 import { completeConfig, type RaftConfig } from './config.ts';

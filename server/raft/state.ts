@@ -1,6 +1,6 @@
 /** State that all roles share, and the transitions between roles. Only the files in this folder read and change it. */
 import { assert } from '../../proto/assert.ts';
-import type { Random } from '../../proto/ports.ts';
+import type { Random } from '../../proto/host.ts';
 import type { HardState, RaftMessage, ServerId, SnapshotMeta } from '../../proto/raft.ts';
 import type { RaftConfig } from './config.ts';
 import type { LeaderState } from './leader-state.ts';

@@ -1,7 +1,7 @@
 /** RPC to the server in the same process, without a network. */
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
+import { PendingCalls } from '../../proto/rpc/pending-calls.ts';
 import type { Rpc, RpcHandlers, RpcPeer } from '../../proto/rpc.ts';
-import { PendingCalls } from './pending-calls.ts';
 
 /** `peer` is this node. Values are not copied, so neither side may change them. */
 export function localRpc(handlers: RpcHandlers, peer: RpcPeer, clock: Clock): Rpc {
@@ -36,8 +36,8 @@ export function localRpc(handlers: RpcHandlers, peer: RpcPeer, clock: Clock): Rp
       }
     },
 
-    notify(method, params) {
-      handlers.notifications[method](params, peer);
+    send(method, params) {
+      handlers.messages[method](params, peer);
     },
   };
 }

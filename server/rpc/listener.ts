@@ -3,16 +3,16 @@
  * and logged. A caller without a completed handshake uses little memory, for a few seconds at most.
  */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Endpoint } from '../../proto/ports.ts';
-import type { ByteStream, StreamServer } from './byte-stream.ts';
-import type { RpcHost } from './client.ts';
-import { RpcConnection } from './connection.ts';
-import { handshake, rejectCaller } from './handshake/handshake.ts';
+import type { Endpoint } from '../../proto/host.ts';
+import type { ByteStream, StreamServer } from '../../proto/rpc/byte-stream.ts';
+import type { RpcHost } from '../../proto/rpc/client.ts';
+import { RpcConnection } from '../../proto/rpc/connection.ts';
+import { handshake, rejectCaller } from '../../proto/rpc/handshake/handshake.ts';
 import {
   HandshakeError,
   type HandshakeErrorReason,
   handshakeErrorReasons,
-} from './handshake/handshake-error.ts';
+} from '../../proto/rpc/handshake/handshake-error.ts';
 
 /** Every agent of a large cluster has one connection. */
 export const connectionsMax = 16_384;

@@ -7,13 +7,13 @@
  * need not negotiate. A connection to an earlier process of the peer is always replaced.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Endpoint, Timer } from '../../proto/ports.ts';
+import type { Endpoint, Timer } from '../../proto/host.ts';
 import type { RaftMessage, ServerId } from '../../proto/raft.ts';
+import { connectRpc, type RpcHost } from '../../proto/rpc/client.ts';
+import type { RpcConnection } from '../../proto/rpc/connection.ts';
+import { HandshakeError } from '../../proto/rpc/handshake/handshake-error.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { afterRunning } from '../../proto/running-time.ts';
-import { connectRpc, type RpcHost } from './client.ts';
-import type { RpcConnection } from './connection.ts';
-import { HandshakeError } from './handshake/handshake-error.ts';
 
 /** Shortest and longest wait between two attempts. */
 const redialMsMin = 50;
@@ -71,7 +71,7 @@ export class PeerConnection {
   send(messages: readonly RaftMessage[]): void {
     const connection = this.#connection;
     if (connection?.usable && connection.waitingBytes < waitingBytesMax) {
-      connection.notify('raft.messages', { messages });
+      connection.send('raft.messages', { messages });
     } else if (this.#dialing !== undefined) {
       this.#batches.push(messages);
       if (this.#batches.length > batchesWaitingMax) this.#drop(this.#batches.splice(0, 1));
@@ -214,9 +214,9 @@ export function rpcVia(peer: PeerConnection): Rpc {
       const connection = await peer.connection();
       yield* connection.stream(method, params, options);
     },
-    notify(method, params) {
+    send(method, params) {
       peer.connection().then(
-        (connection) => connection.notify(method, params),
+        (connection) => connection.send(method, params),
         () => {},
       );
     },

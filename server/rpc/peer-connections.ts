@@ -1,10 +1,10 @@
 /** Connections to the other servers by id. Their addresses come from the Raft configuration and from gossip and can change. */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import type { RaftMessage, ServerId } from '../../proto/raft.ts';
+import type { RpcHost } from '../../proto/rpc/client.ts';
+import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import type { Rpc } from '../../proto/rpc.ts';
-import type { RpcHost } from './client.ts';
-import type { RpcConnection } from './connection.ts';
 import { PeerConnection, rpcVia } from './peer-connection.ts';
 
 /** Limits the memory that callers with invented server ids can use. */

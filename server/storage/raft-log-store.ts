@@ -6,7 +6,7 @@
  */
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock, Disk } from '../../proto/ports.ts';
+import type { Clock, Disk } from '../../proto/host.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../proto/raft.ts';
 import { SegmentLog } from '../../proto/store/segment-log.ts';
 import type { IndexedMembership } from '../raft/membership.ts';

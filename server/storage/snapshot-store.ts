@@ -4,7 +4,7 @@
  */
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, messageOf } from '../../proto/errors.ts';
-import type { Disk, DiskFile } from '../../proto/ports.ts';
+import type { Disk, DiskFile } from '../../proto/host.ts';
 import type { SnapshotMeta } from '../../proto/raft.ts';
 import { readError, writeError } from '../../proto/store/disk-errors.ts';
 import {

@@ -1,11 +1,11 @@
 /** Fake servers with a common event log, and switches for failures. */
 import type { KnownServer, ServerConnection } from '../../agent/server-client/server-pool.ts';
 import { type ErrorCode, ExpectedError } from '../../proto/errors.ts';
-import type { Endpoint } from '../../proto/ports.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import type { RpcStreams } from '../../proto/rpc.ts';
 import type { HealthEvent, StreamRecord } from '../../proto/schema/event.ts';
 import { draftEvent } from '../../proto/schema/event-draft.ts';
-import { statusOf } from '../server/rpc/memory-network.ts';
+import { statusOf } from '../proto/rpc/memory-network.ts';
 
 export function eventAt(offset: number): HealthEvent {
   return { ...draftEvent({ Kind: 'check.changed', Check: 'web' }), Schema: 1, Offset: offset, Time: '' };

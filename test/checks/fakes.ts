@@ -5,7 +5,7 @@ import type { StatusChange } from '../../checks/reports.ts';
 import { CheckRunner, type CheckRunnerOptions } from '../../checks/runner.ts';
 import type { ResultStatus } from '../../checks/status-machine.ts';
 import type { CheckResult, CheckTypes, RunContext } from '../../checks/types/check-type.ts';
-import type { Clock } from '../../proto/ports.ts';
+import type { Clock } from '../../proto/host.ts';
 import {
   type CheckDefinition,
   type CheckSpec,

@@ -3,15 +3,15 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { hostClock } from '../../agent/host/clock.ts';
-import { hostFacts } from '../../agent/host/host-facts.ts';
-import { hostProcesses } from '../../agent/host/process/processes.ts';
-import { hostSpawner } from '../../agent/host/process/spawner.ts';
-import { hostRandom } from '../../agent/host/random.ts';
+import { hostFacts } from '../../checks/host/host-facts.ts';
+import { hostProcesses } from '../../checks/host/process/processes.ts';
+import { hostSpawner } from '../../checks/host/process/spawner.ts';
 import { Sandbox, type SandboxOptions } from '../../checks/script/sandbox.ts';
 import type { RunContext } from '../../checks/types/check-type.ts';
 import { scriptCheck } from '../../checks/types/script.ts';
-import type { ControlGroup, ScriptProcess } from '../../proto/check-ports.ts';
+import type { ControlGroup, ScriptProcess } from '../../proto/check-host.ts';
+import { hostClock } from '../../proto/host-clock.ts';
+import { hostRandom } from '../../proto/host-random.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { define } from './fakes.ts';
 

@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import {
   type GossipMembership,
-  type GossipNotification,
   type GossipStart,
+  type GossipThreadMessage,
   startGossip,
 } from '../../agent/gossip-runtime/gossip-client.ts';
 import { formatAddress } from '../../proto/text/address.ts';
@@ -278,8 +278,8 @@ describeWithPeers('in one cluster with stock Serf', ['serf'], () => {
   test('a new Serf agent with our name loses the vote and stops, and so does a new rollcall agent', async () => {
     const serf = await stock('stock');
     const agent = await ours('agent');
-    const notifications: GossipNotification[] = [];
-    agent.onNotification((notification) => notifications.push(notification));
+    const notifications: GossipThreadMessage[] = [];
+    agent.onMessage((notification) => notifications.push(notification));
     await agent.join([serf.hostPort]);
     const observer = await ours('witness');
     await observer.join([serf.hostPort]);

@@ -1,6 +1,6 @@
 /** Whole servers on a virtual network, each with its own disk, gossip view and clock. */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/ports.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
 import type { RaftMessage } from '../../proto/raft.ts';
 import type { Rpc, RpcHandlers, RpcPeer } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
@@ -237,7 +237,7 @@ export class TestServer {
   #send(peer: RpcPeer, process: VirtualProcess, to: string, messages: readonly RaftMessage[]): void {
     const other = this.#other(to);
     if (other === undefined || !process.running) return;
-    this.#carry(this, other, () => other.handlers?.notifications['raft.messages']({ messages }, peer));
+    this.#carry(this, other, () => other.handlers?.messages['raft.messages']({ messages }, peer));
   }
 
   #rpc(host: TransportHost, process: VirtualProcess, to: string): Rpc {
@@ -283,12 +283,12 @@ export class TestServer {
     };
     const notify = (method: string, params: unknown): void => {
       const other = this.#other(to);
-      const handler = (notifications: RpcHandlers['notifications'] | undefined) =>
+      const handler = (notifications: RpcHandlers['messages'] | undefined) =>
         notifications?.[method as 'gossip.evidence'] as
           | ((params: unknown, peer: RpcPeer) => void)
           | undefined;
       if (other !== undefined) {
-        this.#carry(this, other, () => handler(other.handlers?.notifications)?.(params, host.identity()));
+        this.#carry(this, other, () => handler(other.handlers?.messages)?.(params, host.identity()));
       }
     };
     return { call, stream: stream.bind(this), notify } as unknown as Rpc;

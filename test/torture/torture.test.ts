@@ -7,17 +7,18 @@ import { chmodSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { hostClock } from '../../agent/host/clock.ts';
-import { hostLookup } from '../../agent/host/dns/lookup.ts';
-import { hostResolver } from '../../agent/host/dns/resolver.ts';
-import { hostFacts } from '../../agent/host/host-facts.ts';
-import { hostDialer } from '../../agent/host/network/dialer.ts';
-import { hostHttp } from '../../agent/host/network/http.ts';
-import { hostHttp2 } from '../../agent/host/network/http2.ts';
-import { hostProcesses } from '../../agent/host/process/processes.ts';
+import { hostLookup } from '../../checks/host/dns/lookup.ts';
+import { hostResolver } from '../../checks/host/dns/resolver.ts';
+import { hostFacts } from '../../checks/host/host-facts.ts';
+import { hostDialer } from '../../checks/host/network/dialer.ts';
+import { hostHttp } from '../../checks/host/network/http.ts';
+import { hostHttp2 } from '../../checks/host/network/http2.ts';
+import { hostProcesses } from '../../checks/host/process/processes.ts';
 import type { RunReport } from '../../checks/reports.ts';
 import { CheckRunner } from '../../checks/runner.ts';
 import { checkTypes } from '../../checks/types/index.ts';
+import { hostClock } from '../../proto/host-clock.ts';
+import { define } from '../checks/fakes.ts';
 import {
   closedPort,
   closeServers,
@@ -25,8 +26,7 @@ import {
   httpsServer,
   tcpServer,
   udpServer,
-} from '../agent/host/servers.ts';
-import { define } from '../checks/fakes.ts';
+} from '../checks/host/servers.ts';
 import { openFiles, pidsWith, realSandbox, signal, sleepDuration, until } from '../checks/real-host.ts';
 import { type BadScript, badScripts } from './bad-scripts.ts';
 

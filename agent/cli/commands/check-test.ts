@@ -1,6 +1,7 @@
 /** `rollcall check test FILE[#ID]` and `rollcall check run` */
 import { randomUUID } from 'node:crypto';
 import { Command, InvalidArgumentError } from 'commander';
+import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { checkTypes } from '../../../checks/types/index.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
@@ -9,7 +10,6 @@ import { type LoadResult, loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { allChecks } from '../../config/reload/config-diff.ts';
 import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
-import { hostCheckPorts } from '../../host/check-ports.ts';
 import { redactCheckOutput } from '../../local/redact-output.ts';
 import { type SharedOptions, withFormat } from '../common-options.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
@@ -47,7 +47,7 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
   const errors = loaded.problems.filter(({ level }) => level === 'error');
   for (const problem of errors) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   const definition = findCheck(loaded, id);
-  const ports = { ...hostCheckPorts(`check-test-${randomUUID()}`), ...withoutAgent };
+  const ports = { ...realCheckHost(`check-test-${randomUUID()}`), ...withoutAgent };
   const kinds = redactCheckOutput(checkTypes(ports), () => collectSecrets(loaded.tree));
   let last: TestRun | undefined;
   try {

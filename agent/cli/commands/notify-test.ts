@@ -16,7 +16,7 @@ import { loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import { toPlain, valueAt } from '../../config/sources/source-tree.ts';
 import { collect, printJson, type SharedOptions, userName, withFormat } from '../common-options.ts';
-import { hostReceiverPorts } from '../daemon/receiver-ports.ts';
+import { realReceiverHost } from '../daemon/receiver-host.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {
@@ -51,7 +51,7 @@ export function testCommand(io: Io): Command {
 
 async function test(name: string, options: Options, io: Io): Promise<void> {
   const { receiver: config, settings } = await findReceiver(name, options.config, io);
-  const receiver = makeReceiver(config, hostReceiverPorts());
+  const receiver = makeReceiver(config, realReceiverHost());
   const first = sample(name, settings, options.severity, io);
   await send(first);
   if (options.resolve) await send(resolvedSample(first, settings.templates ?? {}));

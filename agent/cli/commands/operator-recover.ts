@@ -3,7 +3,9 @@ import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { z } from 'zod';
 import { messageOf } from '../../../proto/errors.ts';
-import type { Disk } from '../../../proto/ports.ts';
+import type { Disk } from '../../../proto/host.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import { hostRandom } from '../../../proto/host-random.ts';
 import { DataFolder } from '../../../proto/store/data-dir.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import {
@@ -14,11 +16,9 @@ import {
   type RemainingServers,
   recover,
 } from '../../../server/consensus/recover-quorum.ts';
-import { hostClock } from '../../host/clock.ts';
 import { RealDisk } from '../../host/disk.ts';
 import { folderLock } from '../../host/folder-lock.ts';
 import { MemoryDisk } from '../../host/memory-disk.ts';
-import { hostRandom } from '../../host/random.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 

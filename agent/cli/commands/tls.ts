@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
-import { serverNameOf } from '../../../server/rpc/tls.ts';
+import { serverNameOf } from '../../../proto/rpc/tls.ts';
 import { collect, wholeNumber } from '../common-options.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 import { type CertificateAuthority, createCa, issueCertificate, type KeyPair } from '../tls/x509.ts';

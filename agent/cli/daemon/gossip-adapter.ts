@@ -1,6 +1,6 @@
 /** The gossip members in the form that the server needs. Empty until gossip starts: the server listens before that. */
 
-import type { Random } from '../../../proto/ports.ts';
+import type { Random } from '../../../proto/host.ts';
 import type { MemberReport } from '../../../proto/schema/member-report.ts';
 import type { GossipChange, GossipMember, GossipView } from '../../../server/gossip-view.ts';
 import type { Member, Membership } from '../../gossip/membership.ts';

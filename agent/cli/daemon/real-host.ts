@@ -1,22 +1,22 @@
 /** Clock, randomness, disk, network and check types of this host. With `--dev` the disk is in memory. */
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
+import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { isExpected } from '../../../proto/errors.ts';
+import type { Clock } from '../../../proto/host.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import { hostRandom } from '../../../proto/host-random.ts';
 import type { Logger } from '../../../proto/logger.ts';
-import type { Clock } from '../../../proto/ports.ts';
+import { tcp } from '../../../proto/rpc/tcp.ts';
 import { DataFolder, type FolderLock } from '../../../proto/store/data-dir.ts';
-import { tcp } from '../../../server/rpc/tcp.ts';
 import type { AgentHost } from '../../agent.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { startDns } from '../../dns/server.ts';
 import { startGossip } from '../../gossip-runtime/gossip-client.ts';
-import { hostCheckPorts } from '../../host/check-ports.ts';
-import { hostClock } from '../../host/clock.ts';
 import { RealDisk } from '../../host/disk.ts';
 import { FallbackDisk } from '../../host/fallback-disk.ts';
 import { folderLock } from '../../host/folder-lock.ts';
 import { MemoryDisk } from '../../host/memory-disk.ts';
-import { hostRandom } from '../../host/random.ts';
 import { startHttp } from '../../http/server.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
@@ -43,13 +43,13 @@ export async function openHost(
     ...(lock === undefined ? {} : { lock }),
     ...(config.nodeId === null ? {} : { nodeId: config.nodeId }),
   });
-  const checkPorts = openCheckPorts(folder, logger);
+  const checkHost = openCheckHost(folder, logger);
   const host = {
     clock,
     random,
     disk,
     network,
-    checkPorts,
+    checkHost,
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),
     startGossip,
     startHttp,
@@ -61,8 +61,8 @@ export async function openHost(
 }
 
 /** What checks need to run programs and connect. Depends on the node id, so a new one is made when that changes. */
-export function openCheckPorts(folder: DataFolder, logger: Logger): AgentHost['checkPorts'] {
-  return hostCheckPorts(processOwnerId(folder), ({ pid, name }, killed) => {
+export function openCheckHost(folder: DataFolder, logger: Logger): AgentHost['checkHost'] {
+  return realCheckHost(processOwnerId(folder), ({ pid, name }, killed) => {
     const text = killed
       ? 'killed process left behind by a script check'
       : 'cannot kill process left behind by a script check';

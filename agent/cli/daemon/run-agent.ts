@@ -13,7 +13,7 @@ import { signatureOf } from '../../config/sources/files.ts';
 import { type AgentLogger, makeLogger } from '../../logger.ts';
 import { isUserError, oneLine } from '../../startup-errors.ts';
 import { Exit, exitFailed } from '../terminal.ts';
-import { openCheckPorts, openHost } from './real-host.ts';
+import { openCheckHost, openHost } from './real-host.ts';
 import { type ServiceManager, serviceManager } from './service-manager.ts';
 import { TlsReloader } from './tls-reloader.ts';
 
@@ -36,7 +36,7 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
     let failure = await runOnce(run);
     while (isExpected(failure, 'NODE_ID_IN_USE')) {
       await takeNewNodeId(folder, config, failure, logger);
-      failure = await runOnce({ ...run, host: { ...run.host, checkPorts: openCheckPorts(folder, logger) } });
+      failure = await runOnce({ ...run, host: { ...run.host, checkHost: openCheckHost(folder, logger) } });
     }
     if (failure !== null) throw new Exit(exitFailed, oneLine(failure));
   } catch (error) {

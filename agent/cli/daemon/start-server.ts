@@ -1,11 +1,11 @@
 /** Starts the server inside an agent: first its RPC port, then, after gossip has started, Raft. */
 
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
+import { makeRpcHost, type RpcConnection } from '../../../proto/rpc/client.ts';
 import type { Rpc, RpcPeer } from '../../../proto/rpc.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { NotifyPorts } from '../../../server/notify/notify-task.ts';
-import { makeRpcHost, type RpcConnection } from '../../../server/rpc/client.ts';
 import { RpcListener } from '../../../server/rpc/listener.ts';
 import { PeerConnections } from '../../../server/rpc/peer-connections.ts';
 import { Server, type ServerTransport, type TransportHost } from '../../../server/server.ts';
@@ -20,16 +20,16 @@ const tickMs = 100;
 /** The code of the receivers is only loaded by servers that have some. */
 const makeHostReceiver: NotifyPorts['makeReceiver'] = async (config) => {
   const { makeReceiver } = await import('../../../server/notify/receivers/index.ts');
-  const { hostReceiverPorts } = await import('./receiver-ports.ts');
-  return makeReceiver(config, hostReceiverPorts());
+  const { realReceiverHost } = await import('./receiver-host.ts');
+  return makeReceiver(config, realReceiverHost());
 };
 
 const pingTimeoutMs = 10_000;
 
 async function ping(url: string): Promise<void> {
-  const { hostReceiverPorts } = await import('./receiver-ports.ts');
+  const { realReceiverHost } = await import('./receiver-host.ts');
   const request = { method: 'GET', url, headers: [], body: '', timeoutMs: pingTimeoutMs };
-  const { status } = await hostReceiverPorts().http.request({ ...request, bodyBytesMax: 0, redirectsMax: 3 });
+  const { status } = await realReceiverHost().http.request({ ...request, bodyBytesMax: 0, redirectsMax: 3 });
   if (status < 200 || status > 299) throw new Error(`HTTP ${status}`);
 }
 

@@ -3,8 +3,8 @@
  * If one file is invalid, all old certificates stay in use.
  */
 
-import type { StreamNetwork } from '../../../server/rpc/client.ts';
-import { serverNameOf, type TlsMaterial, tlsNetwork } from '../../../server/rpc/tls.ts';
+import type { StreamNetwork } from '../../../proto/rpc/client.ts';
+import { serverNameOf, type TlsMaterial, tlsNetwork } from '../../../proto/rpc/tls.ts';
 import type { AgentConfig, HttpsConfig, TlsConfig } from '../../config/agent-config.ts';
 import { readCertificates } from '../../config/sources/certificate-files.ts';
 import type { HttpsCertificates } from '../../http/https.ts';

@@ -2,10 +2,18 @@
 import { styleText } from 'node:util';
 
 const styles: Readonly<Record<string, Parameters<typeof styleText>[0]>> = {
-  ...{ passing: 'green', alive: 'green', leader: 'green' },
-  ...{ warning: 'yellow', leaving: 'yellow', stale: 'yellow', pending: 'cyan', maintenance: 'cyan' },
-  ...{ critical: ['red', 'bold'], failed: ['red', 'bold'] },
-  ...{ left: 'gray', skipped: 'gray' },
+  passing: 'green',
+  alive: 'green',
+  leader: 'green',
+  warning: 'yellow',
+  leaving: 'yellow',
+  stale: 'yellow',
+  pending: 'cyan',
+  maintenance: 'cyan',
+  critical: ['red', 'bold'],
+  failed: ['red', 'bold'],
+  left: 'gray',
+  skipped: 'gray',
 };
 
 /** `text` in the color of the first word of `status`. */

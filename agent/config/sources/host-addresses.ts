@@ -29,7 +29,10 @@ export function thisHost(): HostFacts {
     }
   }
   return {
-    ...{ hostname: hostname(), folder: process.cwd(), addresses, env: process.env },
+    hostname: hostname(),
+    folder: process.cwd(),
+    addresses,
+    env: process.env,
     defaultInterface: defaultInterface(),
   };
 }

@@ -5,7 +5,7 @@
  * - Two members got "connection refused" from the suspect's host, so its process is gone. It may be restarting, so it is probed
  *   again after `restartGraceMs`. Two members are required because one may have a firewall in between that refuses.
  */
-import type { Timer } from '../../../proto/ports.ts';
+import type { Timer } from '../../../proto/host.ts';
 import type { MemberUpdates } from './member-updates.ts';
 import { Probe, type ProbeOptions, type ProbeResult, refusalsRequired } from './probe.ts';
 import type { LocalFailure, Suspicion } from './suspicion.ts';

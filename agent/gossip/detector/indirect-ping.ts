@@ -3,7 +3,7 @@
  * rollcall agent is also told when the target's host refuses TCP connections.
  */
 import type { IndirectPing, Ping } from '../../../proto/gossip/messages.ts';
-import type { Endpoint, Timer } from '../../../proto/ports.ts';
+import type { Endpoint, Timer } from '../../../proto/host.ts';
 import type { AckHandler } from '../ack-handlers.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import { ipToText } from '../members/addresses.ts';

@@ -2,7 +2,7 @@
  * Probes one member after the other, in a new random order each round, as SWIM describes it (section 4.3): every member is
  * probed within two rounds, and the load per member does not depend on the size of the cluster.
  */
-import type { Timer } from '../../../proto/ports.ts';
+import type { Timer } from '../../../proto/host.ts';
 import type { ReapedNode } from '../members/member-table.ts';
 import type { MemberRecord } from '../members/node-records.ts';
 import type { FailureConfirmation } from './confirm-failure.ts';

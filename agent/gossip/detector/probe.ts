@@ -10,7 +10,7 @@
  *     TCP ping answered: alive, only UDP is blocked. Otherwise ──▶ failed
  */
 import type { Ping } from '../../../proto/gossip/messages.ts';
-import type { Endpoint, Timer } from '../../../proto/ports.ts';
+import type { Endpoint, Timer } from '../../../proto/host.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { AckHandler } from '../ack-handlers.ts';
 import type { GossipCore } from '../gossip-core.ts';

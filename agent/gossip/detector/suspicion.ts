@@ -3,7 +3,7 @@
  * starts at its maximum and shrinks with every other member that confirms the suspicion: a single member may have a broken
  * network itself.
  */
-import type { Random, Timer } from '../../../proto/ports.ts';
+import type { Random, Timer } from '../../../proto/host.ts';
 import type { GossipConfig } from '../config.ts';
 import { suspicionTimeoutMs } from '../formulas.ts';
 import type { Timers } from '../timers.ts';

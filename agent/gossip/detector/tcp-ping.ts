@@ -7,7 +7,7 @@
  * - connected without a reply: the process is stopped or overloaded.
  */
 import type { Ping } from '../../../proto/gossip/messages.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import type { StreamRequests, StreamResult } from '../send/stream-requests.ts';
 
 export type TcpPingResult = 'not tried' | 'timeout' | 'no reply' | 'refused' | 'unreachable' | 'answered';

@@ -2,7 +2,7 @@
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Alive, Ping } from '../../../proto/gossip/messages.ts';
 import { encodeTags } from '../../../proto/gossip/serf/tags.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import { textToIp } from './addresses.ts';
 import type { LocalNodeStatus } from './merge-rules.ts';
 import type { MemberRecord, MemberRecords } from './node-records.ts';

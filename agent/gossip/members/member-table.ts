@@ -1,6 +1,6 @@
 /** The member table of the failure detector. */
 import { assert } from '../../../proto/assert.ts';
-import type { Random } from '../../../proto/ports.ts';
+import type { Random } from '../../../proto/host.ts';
 import { growArray, growCapacity } from './growable-array.ts';
 import type { NodeState } from './merge-rules.ts';
 import type { MemberRecord } from './node-records.ts';

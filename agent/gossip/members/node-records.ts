@@ -5,7 +5,7 @@
 import type { Alive } from '../../../proto/gossip/messages.ts';
 import { decodeTags } from '../../../proto/gossip/serf/tags.ts';
 import { fnvMix, hashBytes, hashText } from '../../../proto/hash.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import { ipToText, sameBytes } from './addresses.ts';
 
 /** An alive message without its incarnation. */

@@ -4,7 +4,7 @@
  * its death yet, and the push/pull is repeated until it has.
  */
 import type { PushNodeState } from '../../../proto/gossip/messages.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { Probe, type ProbeOptions } from '../detector/probe.ts';
 import type { MemberRecord, MemberRecords } from '../members/node-records.ts';

@@ -3,7 +3,7 @@
  * that gossip has missed are made up for. Rollcall agents compare digests first (`digest-sync.ts`).
  */
 import type { PushPull, StreamMessage } from '../../../proto/gossip/messages.ts';
-import type { Endpoint, Timer } from '../../../proto/ports.ts';
+import type { Endpoint, Timer } from '../../../proto/host.ts';
 import { pushPullIntervalMs } from '../formulas.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { DigestSync } from './digest-sync.ts';

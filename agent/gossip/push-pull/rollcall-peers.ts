@@ -5,7 +5,7 @@ import {
   type RollcallMessage,
   rollcallMark,
 } from '../../../proto/gossip/rollcall-messages.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import { textToIp } from '../members/addresses.ts';
 

@@ -3,7 +3,7 @@ import { nonceBytes, type Seal } from '../../../proto/gossip/encryption.ts';
 import { encodeMessage } from '../../../proto/gossip/memberlist-codec.ts';
 import type { PacketMessage } from '../../../proto/gossip/messages.ts';
 import { encodePacket, packetRoom, partOverhead } from '../../../proto/gossip/packet.ts';
-import type { Endpoint, Random, Send } from '../../../proto/ports.ts';
+import type { Endpoint, Random, Send } from '../../../proto/host.ts';
 import type { Counters } from '../counters.ts';
 import type { Keyring } from '../keyring.ts';
 import type { MemberRecord } from '../members/node-records.ts';

@@ -3,7 +3,7 @@ import type { DecodeErrorReason } from '../../../proto/gossip/decode-error.ts';
 import type { StreamMessage } from '../../../proto/gossip/messages.ts';
 import type { DecryptOptions } from '../../../proto/gossip/packet.ts';
 import { encodeStream, errorReply, StreamDecoder } from '../../../proto/gossip/stream.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import type { RejectedPackets } from '../rejected-packets.ts';
 import {
   type StreamFailure,

@@ -9,7 +9,7 @@ import {
   decodePingPayload,
   encodePingPayload,
 } from '../../../proto/gossip/serf/coordinate.ts';
-import type { Random } from '../../../proto/ports.ts';
+import type { Random } from '../../../proto/host.ts';
 import { growArray, growCapacity } from '../members/growable-array.ts';
 import { distanceWithoutAdjustment, estimate } from './coordinate-distance.ts';
 

@@ -9,7 +9,7 @@ import {
 } from '../../../proto/gossip/messages.ts';
 import { decodeFilter } from '../../../proto/gossip/serf/query-filter.ts';
 import { encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { RespondToQuery } from '../gossip-event.ts';
 import { ipToText } from '../members/addresses.ts';

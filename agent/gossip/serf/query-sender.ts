@@ -11,7 +11,7 @@ import {
 } from '../../../proto/gossip/messages.ts';
 import { encodeFilter } from '../../../proto/gossip/serf/query-filter.ts';
 import { encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
-import type { Timer } from '../../../proto/ports.ts';
+import type { Timer } from '../../../proto/host.ts';
 import { queryTimeoutMs } from '../formulas.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { QueryRequest, QueryResult } from '../membership.ts';

@@ -1,5 +1,5 @@
 /** Serf's background tasks: remove members that failed or left long ago, and try to reconnect to failed ones. */
-import type { Timer } from '../../../proto/ports.ts';
+import type { Timer } from '../../../proto/host.ts';
 import { reconnectChance } from '../formulas.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { MemberRecord } from '../members/node-records.ts';

@@ -3,7 +3,7 @@
  * An incomplete last line and unknown lines are ignored.
  */
 import { isExpected } from '../../../proto/errors.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import { formatAddress, parseAddress } from '../../../proto/text/address.ts';
 
 /** Last used Lamport times; 0 when there was none. */

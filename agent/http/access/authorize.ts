@@ -43,7 +43,7 @@ export function forClient(context: RouteContext, secret: string): RouteContext {
   const clientRpc: Rpc = {
     call: (method, params, options) => rpc.call(method, params, { ...options, token }),
     stream: (method, params, options) => rpc.stream(method, params, { ...options, token }),
-    notify: (method, params) => rpc.notify(method, params),
+    send: (method, params) => rpc.send(method, params),
   };
   return { ...context, rpc: clientRpc };
 }

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { anonymousId, anonymousSecret } from '../../../proto/acl/access.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
-import type { Random } from '../../../proto/ports.ts';
+import type { Random } from '../../../proto/host.ts';
 import type { TokenInput } from '../../../proto/schema/acl.ts';
 import type { AclCommand } from '../../../proto/schema/command.ts';
 import { duration } from '../../../proto/schema/definitions/fields.ts';

@@ -3,8 +3,8 @@
  * all API clients of this agent share.
  */
 import { isExpected } from '../../../proto/errors.ts';
+import type { Clock, Random, Timer } from '../../../proto/host.ts';
 import { Notifier, sleep } from '../../../proto/notifier.ts';
-import type { Clock, Random, Timer } from '../../../proto/ports.ts';
 import type { CatalogQuery, Rpc, RpcCalls } from '../../../proto/rpc.ts';
 
 /** A stream without waiting queries stays open for this time: a client that got an answer usually waits again. */

@@ -4,8 +4,8 @@
  */
 import { anonymousId } from '../../../proto/acl/access.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
+import type { Clock, Random } from '../../../proto/host.ts';
 import { sleep } from '../../../proto/notifier.ts';
-import type { Clock, Random } from '../../../proto/ports.ts';
 import type { CatalogQuery, CatalogRows, ReadMetadata, ReadMode } from '../../../proto/rpc.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { filterRows } from '../../acl/filter-rows.ts';

@@ -1,7 +1,7 @@
 /** `filter=`: the fields that it may use for each kind of row, by their names in the response. */
 import { compileFilter, type Fields } from '../../../proto/filter/filter.ts';
 import { TimeSlices } from '../../../proto/filter/time-slices.ts';
-import type { Clock } from '../../../proto/ports.ts';
+import type { Clock } from '../../../proto/host.ts';
 import type { ApiRequest } from '../request.ts';
 
 const taggedAddresses = { mapOf: { Address: 'string', Port: 'number' } } as const;

@@ -1,5 +1,5 @@
 /** Responses in JSON, encoded once for equal requests while the result of their query has the same index. */
-import type { Clock } from '../../../proto/ports.ts';
+import type { Clock } from '../../../proto/host.ts';
 import { EncodedJson } from '../response.ts';
 
 const bytesMax = 16 * 1024 * 1024;

@@ -5,7 +5,7 @@
  */
 import { isExpected } from '../../../proto/errors.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
-import type { Clock, Timer } from '../../../proto/ports.ts';
+import type { Clock, Timer } from '../../../proto/host.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
 import { positionOf } from '../../../proto/schema/stream-position.ts';

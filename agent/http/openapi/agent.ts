@@ -181,7 +181,9 @@ export const agentOperations = {
     answer: z.object({
       Timestamp: text,
       Gauges: z.array(metric),
-      ...{ Points: z.array(metric), Counters: z.array(metric), Samples: z.array(metric) },
+      Points: z.array(metric),
+      Counters: z.array(metric),
+      Samples: z.array(metric),
     }),
   },
   'GET /v1/agent/monitor': {

@@ -111,8 +111,12 @@ export const member = z
     Port: count,
     Tags: texts,
     Status: z.int().min(1).max(4).describe('1 alive, 2 leaving, 3 left, 4 failed'),
-    ...{ ProtocolMin: count, ProtocolMax: count, ProtocolCur: count },
-    ...{ DelegateMin: count, DelegateMax: count, DelegateCur: count },
+    ProtocolMin: count,
+    ProtocolMax: count,
+    ProtocolCur: count,
+    DelegateMin: count,
+    DelegateMax: count,
+    DelegateCur: count,
   })
   .meta({ id: 'Member' });
 

@@ -19,7 +19,8 @@ const noMesh = { query: blocking, answer: z.array(z.never()) };
 const values = z.object({
   Name: z.string().describe("'' for the time that a run took."),
   Unit: z.string(),
-  ...{ Warning: z.string(), Critical: z.string() },
+  Warning: z.string(),
+  Critical: z.string(),
   Periods: z.array(
     z.object({
       StepSeconds: z.number(),
@@ -103,8 +104,12 @@ export const catalogOperations = {
     summary: 'Run a check of any node now.',
     query: { check: 'Id of the check.' },
     answer: z.object({
-      ...{ Node: z.string(), CheckID: z.string(), From: z.string(), RollcallStatus: z.string() },
-      ...{ Output: z.string(), DurationMs: count },
+      Node: z.string(),
+      CheckID: z.string(),
+      From: z.string(),
+      RollcallStatus: z.string(),
+      Output: z.string(),
+      DurationMs: count,
     }),
   },
   'PUT /v1/health/maintenance/{node}': {

@@ -41,19 +41,41 @@ const span = z.object({
 });
 const silenceShape = z.object({
   ID: text,
-  ...{ Node: text, Service: text, Check: text, Tag: text, Labels: z.record(z.string(), text) },
-  ...{ By: text, Reason: text, Start: text, For: text, Cron: text, Timezone: text, End: text },
+  Node: text,
+  Service: text,
+  Check: text,
+  Tag: text,
+  Labels: z.record(z.string(), text),
+  By: text,
+  Reason: text,
+  Start: text,
+  For: text,
+  Cron: text,
+  Timezone: text,
+  End: text,
   ActiveUntil: text.describe("End of the silence that applies now, or ''."),
   Next: text.describe("Start of the next one, or ''."),
 });
 
 const notification = z.object({
-  ...{ Time: text, Receiver: text, Incident: text, Number: count, Kind: text, Title: text },
-  ...{ Result: text, Detail: text },
+  Time: text,
+  Receiver: text,
+  Incident: text,
+  Number: count,
+  Kind: text,
+  Title: text,
+  Result: text,
+  Detail: text,
 });
 const receiver = z.object({
-  ...{ Name: text, Reachable: z.boolean().nullable(), Waiting: count, OldestWaiting: text },
-  ...{ OpenIncidents: count, Delivered: count, Failed: count, LastError: text },
+  Name: text,
+  Reachable: z.boolean().nullable(),
+  Waiting: count,
+  OldestWaiting: text,
+  OpenIncidents: count,
+  Delivered: count,
+  Failed: count,
+  LastError: text,
 });
 
 export const eventOperations = {
@@ -90,9 +112,15 @@ export const eventOperations = {
       since: 'A duration such as `24h` (the default), or a time.',
     },
     answer: z.object({
-      ...{ Node: text, Check: text, Since: text, Until: text, Truncated: z.boolean() },
+      Node: text,
+      Check: text,
+      Since: text,
+      Until: text,
+      Truncated: z.boolean(),
       Leaderless: z.array(z.object({ From: text, To: text })).describe('Times without a leader.'),
-      ...{ Status: text, StatusSince: text, Changes: count },
+      Status: text,
+      StatusSince: text,
+      Changes: count,
       Uptime: z.number().min(0).max(1).nullable(),
       Spans: z.array(span),
     }),

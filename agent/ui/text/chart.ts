@@ -54,7 +54,10 @@ export function drawChart(
         return `${path([...above, ...below])}Z`;
       })
       .join(''),
-    ...{ top, bottom: lowest, fromMs: first[0] * 1_000, toMs: endAt * 1_000 },
+    top,
+    bottom: lowest,
+    fromMs: first[0] * 1_000,
+    toMs: endAt * 1_000,
     limits: near.map(({ tone, value }) => ({ tone, value, y: y(value) })),
   };
 }

@@ -1,7 +1,7 @@
 /** Fields of many definitions: durations, sizes, thresholds, addresses, TLS. */
 import { z } from 'zod';
 import { messageOf } from '../../errors.ts';
-import type { Endpoint } from '../../ports.ts';
+import type { Endpoint } from '../../host.ts';
 import { parseAddress } from '../../text/address.ts';
 import { durationFromNanoseconds, parseDuration } from '../../text/duration.ts';
 import type { Path } from './problem.ts';
@@ -94,9 +94,25 @@ const nowhere: Endpoint = { host: '', port: 0 };
 
 /** The names that Go knows on every host, and those of usual databases. A host's own `/etc/services` is not read. */
 const portNames: Readonly<Record<string, number>> = {
-  ...{ domain: 53, ftp: 21, ftps: 990, http: 80, https: 443, imap2: 143, imaps: 993, pop3: 110, pop3s: 995 },
-  ...{ smtp: 25, submissions: 465, ssh: 22, telnet: 23, ldap: 389, ldaps: 636, ntp: 123 },
-  ...{ mysql: 3306, postgresql: 5432, redis: 6379 },
+  domain: 53,
+  ftp: 21,
+  ftps: 990,
+  http: 80,
+  https: 443,
+  imap2: 143,
+  imaps: 993,
+  pop3: 110,
+  pop3s: 995,
+  smtp: 25,
+  submissions: 465,
+  ssh: 22,
+  telnet: 23,
+  ldap: 389,
+  ldaps: 636,
+  ntp: 123,
+  mysql: 3306,
+  postgresql: 5432,
+  redis: 6379,
 };
 
 /**

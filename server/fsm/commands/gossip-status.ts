@@ -2,6 +2,7 @@
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { Body, Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
+import { recordExit } from './absences.ts';
 import {
   deleteNode,
   failedOutput,
@@ -10,7 +11,6 @@ import {
   updateSerfHealth,
   upsertAgentNode,
 } from './nodes.ts';
-import { recordExit } from './outages.ts';
 
 export function applyNodeAlive(change: Change, body: Body<'node.alive'>): ApplyResult {
   const { identity } = body;

@@ -8,6 +8,7 @@ import type { Command, CommandBody, CommandKind } from '../../../proto/schema/co
 import type { Body, Change } from '../change.ts';
 import { applyLevelRaise } from '../command-level.ts';
 import type { ApplyResult } from '../outcome.ts';
+import { applyNodeAbsence } from './absences.ts';
 import { applyAcknowledge, applyLinkKey } from './acknowledgements.ts';
 import {
   applyBootstrap,
@@ -28,9 +29,8 @@ import {
   applyNodeReap,
 } from './gossip-status.ts';
 import { applyJournal } from './journal.ts';
-import { applyOutageBegin, applyOutageEnd } from './mass-outages.ts';
 import { applyNotifySave } from './notify.ts';
-import { applyNodeOutage } from './outages.ts';
+import { applyOutageBegin, applyOutageEnd } from './outages.ts';
 import { applyRestoreBegin, applyRestoreFinish, applyRestorePiece } from './restore.ts';
 import {
   applyAutopilotConfig,
@@ -54,7 +54,7 @@ const appliers: { readonly [K in CommandKind]: Applier<K> } = {
   'node.left': { version: 1, apply: applyNodeLeft },
   'node.reap': { version: 1, apply: applyNodeReap },
   'node.evidence': { version: 1, apply: applyNodeEvidence },
-  'node.outage': { version: 1, apply: applyNodeOutage },
+  'node.absence': { version: 1, apply: applyNodeAbsence },
   journal: { version: 1, apply: applyJournal },
   sync: { version: 1, apply: applySync },
   'catalog.register': { version: 1, apply: applyRegister },

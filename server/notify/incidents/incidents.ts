@@ -154,7 +154,11 @@ export class Incidents {
     const alert = { ...fields, name: subject.checkName, labels, sinceMs: atMs, resolvedMs: null };
     const isFlapping = problems.isFlapping(key, now.wallMs);
     const routed = {
-      ...{ id, alert, subject, isMarked, isFlapping },
+      id,
+      alert,
+      subject,
+      isMarked,
+      isFlapping,
       hasParent: health.hasParent(alert),
       outage: health.outageOf(alert),
       isInBurst: this.#burst.isActive(now.elapsedMs),

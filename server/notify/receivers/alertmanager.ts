@@ -2,13 +2,13 @@
  * Alertmanager's API v2. It keeps alerts in memory only, and its peers do not share them. So every peer gets everything, and alerts are
  * posted again every minute, also for some time after their end.
  */
-import { NetworkError } from '../../../proto/check-ports.ts';
+import { NetworkError } from '../../../proto/check-host.ts';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { alertsOf, type KnownAlert, type PostableAlert, withKnown } from './alertmanager-alert.ts';
 import { type HttpOptions, post, request } from './common/http-post.ts';
-import type { MakeReceiver } from './ports.ts';
+import type { MakeReceiver } from './host.ts';
 
 const refreshMs = 60_000;
 /** As long as in Prometheus. An Alertmanager that restarts before `group_interval` has passed forgets an end that it has not sent on. */

@@ -9,7 +9,7 @@ import { oneLine } from './common/one-line.ts';
 import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './common/settings.ts';
 import { shortened } from './common/shortened.ts';
 import { mailBody } from './email-body.ts';
-import type { MakeReceiver, ReceiverPorts } from './ports.ts';
+import type { MakeReceiver, ReceiverHost } from './host.ts';
 
 const loadNodemailer = lazyImport(() => import('nodemailer'));
 
@@ -43,7 +43,7 @@ export const email: MakeReceiver<'email'> = (config, ports) => ({
 
 interface Options {
   readonly config: Config;
-  readonly ports: ReceiverPorts;
+  readonly ports: ReceiverHost;
   readonly signal: AbortSignal;
 }
 

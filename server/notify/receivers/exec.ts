@@ -4,7 +4,7 @@ import type { DeliveryResult, Notification } from '../notification.ts';
 import { toJson } from './common/notification-json.ts';
 import { oneLine } from './common/one-line.ts';
 import { timeoutMsOf } from './common/settings.ts';
-import type { MakeReceiver } from './ports.ts';
+import type { MakeReceiver } from './host.ts';
 
 const killAfterMs = 2_000;
 const outputBytesMax = 4_096;

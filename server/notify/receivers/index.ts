@@ -6,13 +6,13 @@ import { alertmanager } from './alertmanager.ts';
 import { redact, secretsOf } from './common/redact.ts';
 import { email } from './email.ts';
 import { exec } from './exec.ts';
+import type { MakeReceiver, ReceiverHost } from './host.ts';
 import { ntfy } from './ntfy.ts';
 import { pagerduty } from './pagerduty.ts';
-import type { MakeReceiver, ReceiverPorts } from './ports.ts';
 import { slack } from './slack.ts';
 import { webhook } from './webhook.ts';
 
-export type { ReceiverPorts } from './ports.ts';
+export type { ReceiverHost } from './host.ts';
 
 const makers: { readonly [Type in ReceiverType]: MakeReceiver<Type> } = {
   webhook,
@@ -25,7 +25,7 @@ const makers: { readonly [Type in ReceiverType]: MakeReceiver<Type> } = {
 };
 
 /** `config` must be valid. No answer of the receiver has a secret of its configuration. */
-export function makeReceiver(config: ReceiverConfig, ports: ReceiverPorts): Receiver {
+export function makeReceiver(config: ReceiverConfig, ports: ReceiverHost): Receiver {
   const make = makers[config.type] as MakeReceiver<ReceiverType>;
   const receiver = make(config, ports);
   const secrets = secretsOf(config);

@@ -6,7 +6,7 @@ import { type Message, post } from './common/http-post.ts';
 import type { Answer } from './common/http-result.ts';
 import { oneLineOfPage, truncated, truncatedBytes } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
-import type { MakeReceiver } from './ports.ts';
+import type { MakeReceiver } from './host.ts';
 
 /** ntfy turns a message of more than 4,096 bytes into an attachment, or rejects it. */
 const messageBytesMax = 4_000;

@@ -5,7 +5,7 @@ import { type Message, post } from './common/http-post.ts';
 import { toJson } from './common/notification-json.ts';
 import { truncated } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
-import type { MakeReceiver } from './ports.ts';
+import type { MakeReceiver } from './host.ts';
 
 const defaultUrl = 'https://events.pagerduty.com/v2/enqueue';
 /** Limits of the API. */

@@ -9,7 +9,7 @@ import { type Message, post } from './common/http-post.ts';
 import type { Answer } from './common/http-result.ts';
 import { oneLineOfPage, truncated } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
-import type { MakeReceiver } from './ports.ts';
+import type { MakeReceiver } from './host.ts';
 
 /** Discord rejects messages with longer parts. */
 const titleCharsMax = 250;

@@ -7,7 +7,7 @@ import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import { toJson } from './common/notification-json.ts';
-import type { MakeReceiver } from './ports.ts';
+import type { MakeReceiver } from './host.ts';
 
 export const webhook: MakeReceiver<'webhook'> = (config, ports) => ({
   send: (notification, signal) =>

@@ -1,9 +1,9 @@
 /** Makes the notification that a receiver gets from a saved notice. All attempts, also those of another leader, get the same one. */
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import { ackUrl } from '../ack-links.ts';
 import type { Alert, Notification } from '../notification.ts';
 import { phaseOf } from '../receivers/common/phase.ts';
 import type { Notice } from '../records.ts';
-import { ackUrl } from '../suppression/acknowledgements.ts';
 import { renderText, renderTitle } from './templates.ts';
 
 export function notificationOf(

@@ -7,10 +7,10 @@ import type { Permission } from '../../../proto/acl/permission.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type {
   CallMethod,
-  NotificationMethod,
+  MessageMethod,
   RpcCalls,
   RpcHandlers,
-  RpcNotifications,
+  RpcMessages,
   RpcPeer,
   StreamMethod,
 } from '../../../proto/rpc.ts';
@@ -25,7 +25,7 @@ type Rule<Params> =
   | ((access: Access, params: Params, peer: RpcPeer, catalog: Catalog) => void);
 
 type Rules = { readonly [M in CallMethod]: Rule<RpcCalls[M]['params']> } & {
-  readonly [M in NotificationMethod]: Rule<RpcNotifications[M]>;
+  readonly [M in MessageMethod]: Rule<RpcMessages[M]>;
 } & { readonly [M in StreamMethod]: Rule<unknown> };
 
 const ownNode = (access: Access, _params: unknown, peer: RpcPeer) => access.require('node:write', peer.node);
@@ -63,7 +63,7 @@ export const rpcRules: Rules = {
   'events.read': 'anyone',
   'events.serviceHistory': 'anyone',
   'gossip.evidence': ownNode,
-  'gossip.outages': ownNode,
+  'gossip.absences': ownNode,
   'journal.compare': ownRows,
   'journal.deliver': ownRows,
   'journal.digest': ownRows,
@@ -165,7 +165,7 @@ export function withAccess(
       check(method, params, peer);
       return handler(params, peer);
     }),
-    notifications: guard(handlers.notifications, (method, handler) => (params, peer) => {
+    messages: guard(handlers.messages, (method, handler) => (params, peer) => {
       try {
         check(method, params, peer);
       } catch (error) {

@@ -3,8 +3,9 @@
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { State } from '../../fsm/state.ts';
+import { isSigned } from '../../notify/ack-links.ts';
 import { recordsOf, type SavedIncident } from '../../notify/records.ts';
-import { type AckTarget, isSigned } from '../../notify/suppression/acknowledgements.ts';
+import type { AckTarget } from '../../notify/suppression/acknowledgements.ts';
 import type { MethodContext } from './context.ts';
 import { onLeader } from './on-leader.ts';
 

@@ -1,6 +1,6 @@
 /** The parts of the server that the RPC methods use. */
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Clock } from '../../../proto/ports.ts';
+import type { Clock } from '../../../proto/host.ts';
 import type { ServerId } from '../../../proto/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../../proto/rpc.ts';
 import type { AclReset } from '../../acl/reset-file.ts';

@@ -11,8 +11,8 @@ import { consensusOf, type MethodContext } from './context.ts';
 import { cursorMethods } from './cursors.ts';
 import * as events from './events.ts';
 import { journalMethods } from './journal.ts';
+import * as messages from './messages.ts';
 import { claim } from './node-claim.ts';
-import * as notifications from './notifications.ts';
 import { notifyMethods } from './notify.ts';
 import { operatorMethods } from './operator.ts';
 import * as outages from './outages.ts';
@@ -33,7 +33,7 @@ export function makeHandlers(context: MethodContext): RpcHandlers {
       'catalog.query': (params, peer) => catalog.query(context, params, peer),
       'catalog.write': (params, peer) => catalog.write(context, params, peer),
       'outage.list': outages.list(context),
-      'gossip.outages': (params, peer) => outages.report(context, params, peer),
+      'gossip.absences': (params, peer) => outages.report(context, params, peer),
       'agent.output': (params, peer) => agents.askAgent(context, 'agent.output', params, peer),
       'agent.values': (params, peer) => agents.askAgent(context, 'agent.values', params, peer),
       'agent.run': (params, peer) => agents.askAgent(context, 'agent.run', params, peer),
@@ -43,9 +43,9 @@ export function makeHandlers(context: MethodContext): RpcHandlers {
       'events.history': (params) => events.history(context, params),
       'events.serviceHistory': (params) => events.serviceHistory(context, params),
     },
-    notifications: {
-      'raft.messages': (params, peer) => notifications.receiveMessages(context, params, peer),
-      'gossip.evidence': (params, peer) => notifications.receiveEvidence(context, params, peer),
+    messages: {
+      'raft.messages': (params, peer) => messages.receiveMessages(context, params, peer),
+      'gossip.evidence': (params, peer) => messages.receiveEvidence(context, params, peer),
     },
     streams: {
       'catalog.indexes': (params, _peer, signal) => catalog.indexes(context, params, signal),

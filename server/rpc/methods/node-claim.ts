@@ -1,7 +1,7 @@
 /** Checks whether another running agent uses the same node id, because its data directory was copied. */
 import { z } from 'zod';
 import { isExpected } from '../../../proto/errors.ts';
-import type { Clock, Timer } from '../../../proto/ports.ts';
+import type { Clock, Timer } from '../../../proto/host.ts';
 import type { NodeIdHolder, Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import type { MethodContext } from './context.ts';
 import { validateParams } from './validate-params.ts';

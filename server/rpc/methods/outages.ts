@@ -1,15 +1,15 @@
-/** Outages of many hosts that last now, and outages of a host that agents observed in gossip and that may be missing in the event log. */
+/** Outages of many hosts that last now, and absences of a host that agents observed in gossip and that may be missing in the event log. */
 import { z } from 'zod';
 import type { RpcCalls, RpcPeer } from '../../../proto/rpc.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 import { onLeader } from './on-leader.ts';
 import { validateParams } from './validate-params.ts';
 
-type Report = RpcCalls['gossip.outages'];
+type Report = RpcCalls['gossip.absences'];
 
 const ageMs = z.number().int().nonnegative();
 const reportParams = z.object({
-  outages: z
+  absences: z
     .array(
       z.object({
         node: z.string().min(1),
@@ -35,25 +35,25 @@ export function report(
   params: Report['params'],
   peer: RpcPeer,
 ): Promise<Report['answer']> {
-  const { outages } = validateParams(reportParams, params);
+  const { absences } = validateParams(reportParams, params);
   const { clock } = context;
   const receivedMs = clock.nowMs();
   // The request may have waited for a leader.
   const aged = () => {
     const waitedMs = Math.round(clock.nowMs() - receivedMs);
-    return outages.map((outage) => ({
-      ...outage,
-      goneAgoMs: outage.goneAgoMs + waitedMs,
-      returnedAgoMs: outage.returnedAgoMs + waitedMs,
+    return absences.map((absence) => ({
+      ...absence,
+      goneAgoMs: absence.goneAgoMs + waitedMs,
+      returnedAgoMs: absence.returnedAgoMs + waitedMs,
     }));
   };
   return context.leader.run({
     peer,
     idempotency: 'idempotent',
     local: async () => {
-      await leaderTasksOf(context).outages.receive(aged(), peer.nodeId === context.id);
+      await leaderTasksOf(context).absences.receive(aged(), peer.nodeId === context.id);
       return {};
     },
-    remote: (leader, timeoutMs) => leader.call('gossip.outages', { outages: aged() }, { timeoutMs }),
+    remote: (leader, timeoutMs) => leader.call('gossip.absences', { absences: aged() }, { timeoutMs }),
   });
 }

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { TimeSlices } from '../../../proto/filter/time-slices.ts';
-import type { Clock } from '../../../proto/ports.ts';
+import type { Clock } from '../../../proto/host.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import { type SilenceMatch, silenceDraft } from '../../../proto/schema/notify/silence.ts';
 import { parseCron } from '../../../proto/text/cron.ts';

@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { MessageReader, withLength } from '../../../agent/dns/tcp-messages.ts';
-import { closedPort, closeServers, dnsServer, udpServer } from '../host/servers.ts';
+import { closedPort, closeServers, dnsServer, udpServer } from '../../checks/host/servers.ts';
 import { DnsHarness } from './dns-harness.ts';
 
 async function harness(...ports: number[]) {

@@ -146,11 +146,11 @@ test('`ring` follows a key rotation, and a list has the keys of each member', as
 test('an agent cannot join with the name of a running agent', async () => {
   const one = await start('one');
   const other = await start('one', { tags: { id: 'another id' } });
-  const notification = new Promise((resolve) => other.onNotification(resolve));
+  const message = new Promise((resolve) => other.onMessage(resolve));
   const { joined, failures } = await other.join([addressOf(one)]);
   expect(joined).toBe(0);
   expect(failures[0]?.message).toBe(`the node name "one" is used by a live member at ${addressOf(one)}`);
-  expect(await notification).toMatchObject({ kind: 'name-taken', other: { name: 'one', id: 'id-of-one' } });
+  expect(await message).toMatchObject({ kind: 'name-taken', other: { name: 'one', id: 'id-of-one' } });
 });
 
 test('a port in use rejects with a clear error', async () => {

@@ -81,10 +81,10 @@ test('agents with different encryption or labels do not join', async () => {
   const sealed = await start('sealed', { keys: ['AAECAwQFBgcICQoLDA0ODw=='] });
   const plain = await start('plain');
   const labelled = await start('labelled', { label: 'blue' });
-  const notification = new Promise((resolve) => sealed.onNotification(resolve));
+  const message = new Promise((resolve) => sealed.onMessage(resolve));
   expect(await plain.join([`127.0.0.1:${sealed.local.port}`])).toMatchObject({ joined: 0 });
   expect(await labelled.join([`127.0.0.1:${plain.local.port}`])).toMatchObject({ joined: 0 });
-  expect(await notification).toMatchObject({
+  expect(await message).toMatchObject({
     kind: 'rejected-packets',
     report: { reasons: { 'not-encrypted': 1 }, sources: [{ host: '127.0.0.1', count: 1 }] },
   });

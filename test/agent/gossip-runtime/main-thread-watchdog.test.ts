@@ -43,7 +43,7 @@ test('a blocked main thread is reported to the cluster once, and to the agent wh
   heartbeats[0]! += 1;
   vi.advanceTimersByTime(heartbeatIntervalMs);
   expect(events[1]).toBe(`${resumedEvent} {"Node":"web","Ms":8000}`);
-  expect(posted).toEqual([{ notification: { kind: 'main-stall', stallMs: 8_000 } }]);
+  expect(posted).toEqual([{ message: { kind: 'main-stall', stallMs: 8_000 } }]);
   stopWatching();
 });
 

@@ -13,7 +13,7 @@ import type { Alive, PacketMessage, StreamMessage } from '../../../proto/gossip/
 import { decodePacket } from '../../../proto/gossip/packet.ts';
 import { encodeTags } from '../../../proto/gossip/serf/tags.ts';
 import { encodeStream, StreamDecoder } from '../../../proto/gossip/stream.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 

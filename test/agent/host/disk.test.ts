@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { RealDisk } from '../../../agent/host/disk.ts';
 import { MemoryDisk } from '../../../agent/host/memory-disk.ts';
-import type { Disk } from '../../../proto/ports.ts';
+import type { Disk } from '../../../proto/host.ts';
 import { SegmentLog } from '../../../proto/store/segment-log.ts';
 
 let base: string;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { FallbackDisk } from '../../../agent/host/fallback-disk.ts';
-import type { Disk, DiskFile } from '../../../proto/ports.ts';
+import type { Disk, DiskFile } from '../../../proto/host.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SimDisk } from '../../sim/machine/disk.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';

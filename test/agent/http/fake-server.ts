@@ -140,7 +140,7 @@ export class FakeServer implements Rpc {
     ) as never;
   };
 
-  notify(): void {}
+  send(): void {}
 
   #standing(index: number): ReadMetadata {
     return {

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../proto/ports.ts';
+import type { Clock } from '../../../proto/host.ts';
 
 export const realClock: Clock = {
   nowMs: () => performance.now(),

@@ -10,7 +10,7 @@ import {
 } from '../../../agent/local/registrations.ts';
 import { CheckRunner } from '../../../checks/runner.ts';
 import type { SavedCheck } from '../../../checks/saved-check.ts';
-import type { Clock } from '../../../proto/ports.ts';
+import type { Clock } from '../../../proto/host.ts';
 import type { JournalDraft } from '../../../proto/schema/journal.ts';
 import { FakeCheckTypes } from '../../checks/fakes.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { leaderClock } from '../../../agent/server-client/clock-offset.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Clock } from '../../../proto/ports.ts';
+import type { Clock } from '../../../proto/host.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
 
 /** A clock whose time the test sets. */

@@ -4,7 +4,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { NodeIdClaim, NodeIdHolder, Rpc } from '../../../proto/rpc.ts';
 import type { MethodContext } from '../../../server/rpc/methods/context.ts';
 import { claim } from '../../../server/rpc/methods/node-claim.ts';
-import { MemoryNetwork, testHost } from '../../server/rpc/memory-network.ts';
+import { MemoryNetwork, testHost } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 

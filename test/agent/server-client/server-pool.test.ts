@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type KnownServer, ServerPool } from '../../../agent/server-client/server-pool.ts';
 import { type ErrorCode, ExpectedError } from '../../../proto/errors.ts';
-import { statusOf } from '../../server/rpc/memory-network.ts';
+import { statusOf } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { FakeServers } from '../fake-servers.ts';

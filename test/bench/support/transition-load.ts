@@ -3,18 +3,18 @@
  * disks are in memory, because the benchmark measures the path from the journal to the subscribers.
  */
 
-import { hostClock } from '../../../agent/host/clock.ts';
 import { MemoryDisk } from '../../../agent/host/memory-disk.ts';
-import { hostRandom } from '../../../agent/host/random.ts';
 import { LocalState } from '../../../agent/local/local-state.ts';
 import { ServerPool } from '../../../agent/server-client/server-pool.ts';
 import { AntiEntropy } from '../../../agent/sync/anti-entropy.ts';
 import { Journal } from '../../../agent/sync/journal.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import { hostRandom } from '../../../proto/host-random.ts';
+import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
+import { tcp } from '../../../proto/rpc/tcp.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
-import { connectRpc, makeRpcHost } from '../../../server/rpc/client.ts';
-import { tcp } from '../../../server/rpc/tcp.ts';
 import { silent } from '../../server/fakes.ts';
 
 export interface LoadOptions {

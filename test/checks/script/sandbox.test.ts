@@ -4,7 +4,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { textOf } from '../../../checks/output-buffer.ts';
 import type { SandboxResult } from '../../../checks/script/sandbox.ts';
-import type { ControlGroup } from '../../../proto/check-ports.ts';
+import type { ControlGroup } from '../../../proto/check-host.ts';
 import {
   context,
   inOwnSession,

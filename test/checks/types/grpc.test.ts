@@ -1,10 +1,10 @@
 import { afterAll, expect, test } from 'vitest';
-import { hostLookup } from '../../../agent/host/dns/lookup.ts';
-import { hostHttp2 } from '../../../agent/host/network/http2.ts';
+import { hostLookup } from '../../../checks/host/dns/lookup.ts';
+import { hostHttp2 } from '../../../checks/host/network/http2.ts';
 import { grpcCheck } from '../../../checks/types/grpc.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
-import { closedPort, closeServers, http2Server, tcpServer } from '../../agent/host/servers.ts';
 import { define } from '../fakes.ts';
+import { closedPort, closeServers, http2Server, tcpServer } from '../host/servers.ts';
 import { context } from '../real-host.ts';
 
 const checkType = grpcCheck(hostHttp2(hostLookup()));

@@ -1,11 +1,11 @@
 import { afterAll, expect, test } from 'vitest';
-import { hostClock } from '../../../agent/host/clock.ts';
-import { hostLookup } from '../../../agent/host/dns/lookup.ts';
-import { hostHttp } from '../../../agent/host/network/http.ts';
+import { hostLookup } from '../../../checks/host/dns/lookup.ts';
+import { hostHttp } from '../../../checks/host/network/http.ts';
 import { httpCheck } from '../../../checks/types/http.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
-import { closedPort, closeServers, httpServer, rawServer, tcpServer } from '../../agent/host/servers.ts';
 import { define } from '../fakes.ts';
+import { closedPort, closeServers, httpServer, rawServer, tcpServer } from '../host/servers.ts';
 import { context } from '../real-host.ts';
 
 const checkType = httpCheck(hostHttp(hostLookup()), hostClock());

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { hostClock } from '../../../agent/host/clock.ts';
-import { hostLookup } from '../../../agent/host/dns/lookup.ts';
-import { hostResolver } from '../../../agent/host/dns/resolver.ts';
-import { hostFacts } from '../../../agent/host/host-facts.ts';
-import { hostDialer } from '../../../agent/host/network/dialer.ts';
-import { hostHttp } from '../../../agent/host/network/http.ts';
-import { hostHttp2 } from '../../../agent/host/network/http2.ts';
-import { hostProcesses } from '../../../agent/host/process/processes.ts';
+import { hostLookup } from '../../../checks/host/dns/lookup.ts';
+import { hostResolver } from '../../../checks/host/dns/resolver.ts';
+import { hostFacts } from '../../../checks/host/host-facts.ts';
+import { hostDialer } from '../../../checks/host/network/dialer.ts';
+import { hostHttp } from '../../../checks/host/network/http.ts';
+import { hostHttp2 } from '../../../checks/host/network/http2.ts';
+import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { checkTypes } from '../../../checks/types/index.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
 import { checkTypeSchemas } from '../../../proto/schema/definitions/check-types.ts';
 import { context, realSandbox, shell } from '../real-host.ts';
 

@@ -1,12 +1,12 @@
 /** What an operator reads when a definition does not fit the server. The servers are real. */
 import { afterAll, expect, test } from 'vitest';
-import { hostLookup } from '../../../agent/host/dns/lookup.ts';
-import { hostHttp } from '../../../agent/host/network/http.ts';
+import { hostLookup } from '../../../checks/host/dns/lookup.ts';
+import { hostHttp } from '../../../checks/host/network/http.ts';
 import { httpCheck } from '../../../checks/types/http.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
-import { closeServers, httpServer, httpsServer } from '../../agent/host/servers.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { define } from '../fakes.ts';
+import { closeServers, httpServer, httpsServer } from '../host/servers.ts';
 import { context } from '../real-host.ts';
 
 const check = httpCheck(hostHttp(hostLookup()), new VirtualClock());

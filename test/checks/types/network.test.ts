@@ -1,14 +1,15 @@
 import { afterAll, expect, test } from 'vitest';
-import { hostLookup } from '../../../agent/host/dns/lookup.ts';
-import { hostResolver } from '../../../agent/host/dns/resolver.ts';
-import { hostDialer } from '../../../agent/host/network/dialer.ts';
-import { hostHttp2 } from '../../../agent/host/network/http2.ts';
+import { hostLookup } from '../../../checks/host/dns/lookup.ts';
+import { hostResolver } from '../../../checks/host/dns/resolver.ts';
+import { hostDialer } from '../../../checks/host/network/dialer.ts';
+import { hostHttp2 } from '../../../checks/host/network/http2.ts';
 import { dnsCheck } from '../../../checks/types/dns.ts';
 import { h2pingCheck } from '../../../checks/types/h2ping.ts';
 import { tcpCheck } from '../../../checks/types/tcp.ts';
 import { tlsCheck } from '../../../checks/types/tls.ts';
 import { udpCheck } from '../../../checks/types/udp.ts';
 import type { CheckTypeName, SpecOf } from '../../../proto/schema/definitions.ts';
+import { define } from '../fakes.ts';
 import {
   closedPort,
   closeServers,
@@ -18,8 +19,7 @@ import {
   tcpServer,
   tlsFile,
   udpServer,
-} from '../../agent/host/servers.ts';
-import { define } from '../fakes.ts';
+} from '../host/servers.ts';
 import { context } from '../real-host.ts';
 
 const dialer = hostDialer(hostLookup());

@@ -3,10 +3,10 @@ import { chmodSync, copyFileSync, mkdtempSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { hostFacts } from '../../../agent/host/host-facts.ts';
-import { hostProcesses } from '../../../agent/host/process/processes.ts';
+import { hostFacts } from '../../../checks/host/host-facts.ts';
+import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { processCheck } from '../../../checks/types/process.ts';
-import type { FileFacts, RunningProcess } from '../../../proto/check-ports.ts';
+import type { FileFacts, RunningProcess } from '../../../proto/check-host.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { untilExecuted } from '../../until-executed.ts';
 import { define } from '../fakes.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MemoryDisk } from '../../../agent/host/memory-disk.ts';
-import type { Disk } from '../../../proto/ports.ts';
+import type { Disk } from '../../../proto/host.ts';
 import type { ClusterIdentity } from '../../../proto/rpc.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { DataFolder } from '../../../proto/store/data-dir.ts';

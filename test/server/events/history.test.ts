@@ -178,7 +178,7 @@ test('an unknown node has no history', async () => {
   expect(answer).toMatchObject({ spans: [], changes: 0, knownMs: 0, statusSinceMs: null });
 });
 
-test('a late outage counts at its own time, and periods without a leader are listed', async () => {
+test('a late absence counts at its own time, and periods without a leader are listed', async () => {
   const harness = new FsmHarness();
   harness.alive('web-1');
   const failedMs = startMs + 20_000;
@@ -187,7 +187,7 @@ test('a late outage counts at its own time, and periods without a leader are lis
   const server = { node: 's1', nodeId: 'id-s1' };
   const leaderlessSinceMs = startMs + 10_000;
   harness.commit({ kind: 'leader.elected', v: 1, ...server, term: 2, leaderlessSinceMs });
-  const outage = {
+  const absence = {
     node: 'web-1',
     nodeId: 'id-web-1',
     state: 'failed' as const,
@@ -195,7 +195,7 @@ test('a late outage counts at its own time, and periods without a leader are lis
     returnedMs,
     evidence: null,
   };
-  harness.commit({ kind: 'node.outage', v: 1, ...outage });
+  harness.commit({ kind: 'node.absence', v: 1, ...absence });
   harness.commit({ kind: 'leader.elected', v: 1, ...server, term: 3, leaderlessSinceMs: harness.timeMs });
   const answer = await historyOf(harness)({});
   expect(answer.spans.map(({ status, fromMs }) => [status, fromMs]).slice(1)).toEqual([

@@ -3,7 +3,7 @@
  * test controls.
  */
 import { assert } from '../../../proto/assert.ts';
-import type { Random } from '../../../proto/ports.ts';
+import type { Random } from '../../../proto/host.ts';
 import type {
   Entry,
   HardState,

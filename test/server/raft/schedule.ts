@@ -4,7 +4,7 @@
  * limited time.
  */
 import { assert } from '../../../proto/assert.ts';
-import type { Random } from '../../../proto/ports.ts';
+import type { Random } from '../../../proto/host.ts';
 import type { RaftMessage, ServerId } from '../../../proto/raft.ts';
 import { encodeMembership } from '../../../server/raft/membership.ts';
 import { MemoryLog, membershipOf, randomOf, TestServer } from './harness.ts';

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { RpcHandlers } from '../../../proto/rpc.ts';
 import { localRpc } from '../../../server/rpc/in-process.ts';
+import { statusOf } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
-import { statusOf } from './memory-network.ts';
 
 const self = { nodeId: 'id-1', node: 'one', kind: 'server', clusterId: 'c1' } as const;
 const filter = { kinds: [], nodes: [], services: [], checks: [], statuses: [], tags: [], expression: '' };
@@ -66,9 +66,9 @@ test('a local stream ends with its reader and its signal', async () => {
   expect(ended).toEqual(['left', 'aborted']);
 });
 
-test('a local notification is delivered', () => {
+test('a local message is delivered', () => {
   const seen: unknown[] = [];
-  const rpc = local({ notifications: { 'raft.messages': (params: unknown) => seen.push(params) } });
-  rpc.notify('raft.messages', { messages: [] });
+  const rpc = local({ messages: { 'raft.messages': (params: unknown) => seen.push(params) } });
+  rpc.send('raft.messages', { messages: [] });
   expect(seen).toEqual([{ messages: [] }]);
 });

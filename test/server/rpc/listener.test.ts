@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { connectRpc } from '../../../server/rpc/client.ts';
-import { encodeFrame } from '../../../server/rpc/frames.ts';
-import { handshakeTimeoutMs } from '../../../server/rpc/handshake/handshake.ts';
+import { connectRpc } from '../../../proto/rpc/client.ts';
+import { encodeFrame } from '../../../proto/rpc/frames.ts';
+import { handshakeTimeoutMs } from '../../../proto/rpc/handshake/handshake.ts';
 import { handshakesMax, type RejectedConnection, RpcListener } from '../../../server/rpc/listener.ts';
+import { MemoryNetwork, type MemoryStream, statusOf, testHost } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
-import { MemoryNetwork, type MemoryStream, statusOf, testHost } from './memory-network.ts';
 
 const at = { host: '127.0.0.2', port: 8300 };
 

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import type { RaftMessage } from '../../../proto/raft.ts';
 import { RpcListener } from '../../../server/rpc/listener.ts';
 import { PeerConnections } from '../../../server/rpc/peer-connections.ts';
+import { MemoryNetwork, statusOf, testHost } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
-import { MemoryNetwork, statusOf, testHost } from './memory-network.ts';
 
 interface Server {
   id: string;
@@ -38,7 +38,7 @@ async function start(
     seed: `${id} ${life}`,
     handlers: {
       calls: { status: async () => statusOf(life) },
-      notifications: { 'raft.messages': ({ messages }) => received.push(...messages) },
+      messages: { 'raft.messages': ({ messages }) => received.push(...messages) },
     },
     admit: (serverId, nonce) => server.peerConnections.admit(serverId, nonce),
     onIdInUse: () => {

@@ -9,7 +9,7 @@ import { encodeMeta, localProtocolVersions } from '../../../agent/gossip/members
 import { MemberRecords, type NodeInfo } from '../../../agent/gossip/members/node-records.ts';
 import type { Member } from '../../../agent/gossip/membership.ts';
 import type { GossipOptions } from '../../../agent/gossip/options.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import { VirtualClock } from '../machine/clock.ts';
 import { type LinkQuality, perfectLink, VirtualNetwork } from '../machine/network.ts';
 import { VirtualProcess } from '../machine/process.ts';

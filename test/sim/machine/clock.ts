@@ -5,7 +5,7 @@
 
 import { type HeapEntry, TimerHeap } from '../../../agent/gossip/timer-heap.ts';
 import { assert } from '../../../proto/assert.ts';
-import type { Clock, Timer } from '../../../proto/ports.ts';
+import type { Clock, Timer } from '../../../proto/host.ts';
 
 /** Wall clock of every simulation at its start: 2026-01-01T00:00:00Z. */
 export const wallStartMs = 1_767_225_600_000;

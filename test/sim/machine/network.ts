@@ -5,7 +5,7 @@
  * A site is the IP address of a host. A host with power refuses connections to closed ports; one without power does not answer.
  */
 import type { StreamFailure, StreamReader } from '../../../agent/gossip/stream-transport.ts';
-import type { Clock, Endpoint } from '../../../proto/ports.ts';
+import type { Clock, Endpoint } from '../../../proto/host.ts';
 import type { SeededRandom } from './random.ts';
 
 export interface LinkQuality {

@@ -3,13 +3,13 @@
  * connections, unless the host has lost power.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import type {
   ByteStream,
   ByteStreamEvents,
   StreamNetwork,
   StreamServer,
-} from '../../../server/rpc/byte-stream.ts';
+} from '../../../proto/rpc/byte-stream.ts';
 import type { SimHost } from './host.ts';
 import type { VirtualProcess } from './process.ts';
 import { type ChannelEnd, type ChannelEnvironment, ReliableChannel } from './reliable-channel.ts';

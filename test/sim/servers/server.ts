@@ -2,8 +2,8 @@
  * One simulated server: the real `Server` on a simulated host, with simulated gossip and RPC.
  */
 import { type ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
+import type { Endpoint } from '../../../proto/host.ts';
 import type { Logger } from '../../../proto/logger.ts';
-import type { Endpoint } from '../../../proto/ports.ts';
 import type { Entry, RaftMessage, ServerId } from '../../../proto/raft.ts';
 import { DataFolder } from '../../../proto/store/data-dir.ts';
 import type { Consensus } from '../../../server/consensus/consensus.ts';
@@ -163,13 +163,13 @@ export class SimServer implements FakeMember {
   }
 
   #watched(process: VirtualProcess, handlers: TransportHost['handlers']): TransportHost['handlers'] {
-    const { notifications } = handlers;
-    const receive: (typeof notifications)['raft.messages'] = (params, peer) => {
-      notifications['raft.messages'](params, peer);
+    const { messages } = handlers;
+    const receive: (typeof messages)['raft.messages'] = (params, peer) => {
+      messages['raft.messages'](params, peer);
       if (process.stopped || this.consensus === null) return;
       for (const message of params.messages) this.#ports.watch.received(this, message);
     };
-    return { ...handlers, notifications: { ...notifications, 'raft.messages': receive } };
+    return { ...handlers, messages: { ...messages, 'raft.messages': receive } };
   }
 
   #maybeShorten(message: RaftMessage, random: SeededRandom): RaftMessage {

@@ -2,7 +2,7 @@
 import { followEvents } from '../../../agent/server-client/event-feed.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
-import type { Clock } from '../../../proto/ports.ts';
+import type { Clock } from '../../../proto/host.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
 import type { SeededRandom } from '../machine/random.ts';

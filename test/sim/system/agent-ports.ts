@@ -2,8 +2,8 @@
 import type { AgentHost } from '../../../agent/agent.ts';
 import { startGossip } from '../../../agent/gossip-runtime/gossip-client.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
-import { NetworkError } from '../../../proto/check-ports.ts';
-import type { Disk, Endpoint } from '../../../proto/ports.ts';
+import { NetworkError } from '../../../proto/check-host.ts';
+import type { Disk, Endpoint } from '../../../proto/host.ts';
 import type { SimHost } from '../machine/host.ts';
 import type { VirtualNetwork } from '../machine/network.ts';
 import type { VirtualProcess } from '../machine/process.ts';
@@ -40,7 +40,7 @@ export function agentPorts(options: AgentPortsOptions): AgentHost {
     disk,
     network: tcp.ofProcess(host, process),
     defer,
-    checkPorts: checkPorts(options),
+    checkHost: checkHost(options),
     startGossip: (settings) => {
       let transport: VirtualTransport;
       const ports = {
@@ -65,7 +65,7 @@ export function agentPorts(options: AgentPortsOptions): AgentHost {
 }
 
 /** TCP checks connect to simulated programs. The simulation has no other check types. */
-function checkPorts({ process, isListening }: AgentPortsOptions): AgentHost['checkPorts'] {
+function checkHost({ process, isListening }: AgentPortsOptions): AgentHost['checkHost'] {
   const dialer = {
     tcp: ({ target }: { readonly target: Endpoint }) =>
       new Promise((resolve, reject) => {
@@ -76,5 +76,5 @@ function checkPorts({ process, isListening }: AgentPortsOptions): AgentHost['che
       }),
   };
   const sandbox = { killOrphans: async () => {}, stop: async () => {}, orphansKilled: 0 };
-  return { clock: process, dialer, sandbox } as unknown as AgentHost['checkPorts'];
+  return { clock: process, dialer, sandbox } as unknown as AgentHost['checkHost'];
 }

@@ -8,7 +8,7 @@ import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
 import { isExpected } from '../../../proto/errors.ts';
-import type { Clock, Disk, Endpoint } from '../../../proto/ports.ts';
+import type { Clock, Disk, Endpoint } from '../../../proto/host.ts';
 import { parseCheckDefinition } from '../../../proto/schema/definitions.ts';
 import { DataFolder } from '../../../proto/store/data-dir.ts';
 import { NodeHistory } from '../checkers/node-history.ts';

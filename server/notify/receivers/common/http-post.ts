@@ -1,8 +1,8 @@
 /** Sends notifications by HTTP. */
-import { NetworkError } from '../../../../proto/check-ports.ts';
+import { NetworkError } from '../../../../proto/check-host.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
-import type { ReceiverPorts } from '../ports.ts';
+import type { ReceiverHost } from '../host.ts';
 import { connectionReason } from './connection-reason.ts';
 import { type Answer, resultOf } from './http-result.ts';
 import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './settings.ts';
@@ -17,7 +17,7 @@ export interface Message {
 
 export interface HttpOptions {
   readonly config: Exclude<ReceiverConfig, { type: 'email' | 'exec' }>;
-  readonly ports: ReceiverPorts;
+  readonly ports: ReceiverHost;
   readonly signal: AbortSignal;
   /** Finds errors in answers whose status says success. Null: there is none. */
   readonly findError?: (answer: Answer) => string | null;

@@ -6,7 +6,7 @@ import { ApiRequest } from '../../../../agent/http/request.ts';
 import { Access } from '../../../../proto/acl/access.ts';
 import { Authorizer } from '../../../../proto/acl/authorizer.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
-import type { Clock } from '../../../../proto/ports.ts';
+import type { Clock } from '../../../../proto/host.ts';
 import type { CatalogQuery } from '../../../../proto/rpc.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { SeededRandom } from '../../../sim/machine/random.ts';

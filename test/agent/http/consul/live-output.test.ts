@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../../proto/errors.ts';
-import type { Clock } from '../../../../proto/ports.ts';
+import type { Clock } from '../../../../proto/host.ts';
 import type { RpcCalls } from '../../../../proto/rpc.ts';
 import type { FakeServer } from '../fake-server.ts';
 import { startApi } from '../harness.ts';

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { afterEach, expect, test } from 'vitest';
-import { certificate, closeServers, tcpServer, tlsFile } from '../../../agent/host/servers.ts';
+import { certificate, closeServers, tcpServer, tlsFile } from '../../../checks/host/servers.ts';
 import { firing, resolved, send } from './notifications.ts';
 
 const servers: SMTPServer[] = [];

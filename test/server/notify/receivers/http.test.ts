@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { afterEach, expect, test } from 'vitest';
-import { closeServers, httpServer, httpsServer, tcpServer, tlsFile } from '../../../agent/host/servers.ts';
+import { closeServers, httpServer, httpsServer, tcpServer, tlsFile } from '../../../checks/host/servers.ts';
 import { firing, resolved, send } from './notifications.ts';
 
 interface Request {

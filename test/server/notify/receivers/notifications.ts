@@ -1,5 +1,5 @@
 /** Notifications for tests of receivers. */
-import { hostReceiverPorts } from '../../../../agent/cli/daemon/receiver-ports.ts';
+import { realReceiverHost } from '../../../../agent/cli/daemon/receiver-host.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import type { Alert, DeliveryResult, Notification } from '../../../../server/notify/notification.ts';
 import { makeReceiver } from '../../../../server/notify/receivers/index.ts';
@@ -50,7 +50,7 @@ export function send(
 ): Promise<DeliveryResult> {
   const receiver = makeReceiver(
     { name: 'ops', timeout: '60s', ...config } as ReceiverConfig,
-    hostReceiverPorts(),
+    realReceiverHost(),
   );
   return receiver.send(notification, signal);
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { RpcPeer } from '../../../../proto/rpc.ts';
 import { acknowledgementsMax } from '../../../../server/fsm/commands/acknowledgements.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
-import { ackUrl, isSigned } from '../../../../server/notify/suppression/acknowledgements.ts';
+import { ackUrl, isSigned } from '../../../../server/notify/ack-links.ts';
 import { suppressedBy } from '../../../../server/notify/suppression/suppression.ts';
 import { TestCluster, until } from '../../cluster.ts';
 import { checkOf, FsmHarness, put, turned } from '../../fsm-harness.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
-import { isSigned } from '../../../../server/notify/suppression/acknowledgements.ts';
+import { isSigned } from '../../../../server/notify/ack-links.ts';
 import { notificationOf } from '../../../../server/notify/text/render.ts';
 import { CoreHarness } from '../core-harness.ts';
 import { webhook } from '../receivers.ts';

@@ -20,7 +20,7 @@ const garbage = [
 test('invalid parameters of any method give an expected error', async () => {
   const cluster = new TestCluster('invalid');
   const server = await cluster.grow(1);
-  const { calls, notifications, streams } = server.handlers!;
+  const { calls, messages, streams } = server.handlers!;
   // These methods have no parameters.
   const careless = [
     'status',
@@ -47,8 +47,8 @@ test('invalid parameters of any method give an expected error', async () => {
     }
   }
   for (const params of garbage) {
-    for (const notification of Object.values(notifications)) {
-      for (const kind of ['agent', 'server'] as const) notification(params as never, { ...agent, kind });
+    for (const message of Object.values(messages)) {
+      for (const kind of ['agent', 'server'] as const) message(params as never, { ...agent, kind });
     }
     for (const method of ['events.read', 'catalog.indexes'] as const) {
       const stream = streams[method](params as never, agent, new AbortController().signal);

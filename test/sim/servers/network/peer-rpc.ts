@@ -1,5 +1,5 @@
 /** Calls to one server. Connects when there is no connection. */
-import type { Endpoint } from '../../../../proto/ports.ts';
+import type { Endpoint } from '../../../../proto/host.ts';
 import type { Rpc } from '../../../../proto/rpc.ts';
 import type { SimConnection } from './rpc-connection.ts';
 import type { RpcClient, RpcNetwork } from './rpc-network.ts';
@@ -27,9 +27,9 @@ export class PeerRpc implements Rpc {
     })();
   };
 
-  notify: Rpc['notify'] = (method, params) => {
+  send: Rpc['send'] = (method, params) => {
     this.#connected().then(
-      (connection) => connection.notify(method, params),
+      (connection) => connection.send(method, params),
       () => {},
     );
   };

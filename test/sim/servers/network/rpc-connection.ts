@@ -6,18 +6,18 @@
  * the host or the network has failed.
  */
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { PendingCalls } from '../../../../proto/rpc/pending-calls.ts';
 import type {
   CallMethod,
-  NotificationMethod,
+  MessageMethod,
   Rpc,
   RpcCalls,
   RpcHandlers,
-  RpcNotifications,
+  RpcMessages,
   RpcPeer,
   RpcStreams,
   StreamMethod,
 } from '../../../../proto/rpc.ts';
-import { PendingCalls } from '../../../../server/rpc/pending-calls.ts';
 import { type ChannelEnd, type ChannelEnvironment, ReliableChannel } from '../../machine/reliable-channel.ts';
 
 export interface ConnectionEnd extends ChannelEnd {
@@ -147,8 +147,8 @@ export class SimConnection implements Rpc {
     }
   }
 
-  notify<M extends NotificationMethod>(method: M, params: RpcNotifications[M]): void {
-    this.#requests.push(() => this.#server.handlers.notifications[method](params, this.#clientPeer));
+  send<M extends MessageMethod>(method: M, params: RpcMessages[M]): void {
+    this.#requests.push(() => this.#server.handlers.messages[method](params, this.#clientPeer));
   }
 
   onUnusable(run: () => void): void {

@@ -3,9 +3,9 @@
  * Raft must tolerate it.
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
-import type { Endpoint } from '../../../../proto/ports.ts';
+import type { Endpoint } from '../../../../proto/host.ts';
 import type { RaftMessage, ServerId } from '../../../../proto/raft.ts';
-import { dialTimeoutMs } from '../../../../server/rpc/client.ts';
+import { dialTimeoutMs } from '../../../../proto/rpc/client.ts';
 import type { SimHost } from '../../machine/host.ts';
 import type { SeededRandom } from '../../machine/random.ts';
 import {
@@ -98,7 +98,7 @@ export class RpcNetwork {
       if (server === undefined || server.peer().nodeId !== toId) return;
       trace.mix(Math.round(clock.nowMs() * 1_000) | 0);
       for (const message of messages) trace.mixText(message.type);
-      server.process.deliver(() => server.handlers.notifications['raft.messages']({ messages }, peer));
+      server.process.deliver(() => server.handlers.messages['raft.messages']({ messages }, peer));
     });
   }
 

@@ -1,0 +1,155 @@
+/**
+ * Handles messages from gossip that are not membership changes: writes log lines and events, and sets checks of this
+ * agent that show a blocked main thread or a name conflict.
+ */
+
+import type { Clock } from '../../proto/host.ts';
+import type { Logger } from '../../proto/logger.ts';
+import type { OwnCheck } from '../../proto/schema/catalog.ts';
+import type { JournalDraft } from '../../proto/schema/journal.ts';
+import type { GossipThreadMessage } from '../gossip-runtime/thread-messages.ts';
+import type { LocalState } from '../local/local-state.ts';
+import { SelfCheck, selfCheckRow } from '../local/self-check.ts';
+
+type EventDraft = Extract<JournalDraft, { kind: 'event' }>;
+
+const stalled = { id: 'agent-stalled', name: 'agent was stalled' };
+/** An agent that cannot start because of its name may be restarted only every few minutes. */
+const nameConflictMs = 10 * 60_000;
+/** Shorter stalls of the gossip thread are normal on a busy host. */
+const stallWarningMs = 1_000;
+const observedAddressesMax = 16;
+/** Without encryption anybody can send false addresses, so this limits the log lines. */
+const observedAddressLogMs = 60_000;
+
+/** The critical check of an agent whose main thread is blocked. */
+export function stalledCheckRow(output: string): OwnCheck {
+  return selfCheckRow(stalled.id, stalled.name, output);
+}
+
+/** An address that this agent does not advertise, but from which a member receives its packets. */
+export interface ObservedAddress {
+  readonly address: string;
+  /** The last member that reported it, and when in Unix milliseconds. */
+  readonly by: string;
+  readonly atMs: number;
+}
+
+export interface GossipThreadMessagesPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly state: LocalState;
+  record(draft: JournalDraft): void;
+  /** A running agent with another node id has the name of this node: the agent must stop. */
+  onNameTaken(message: string): void;
+}
+
+export class GossipThreadMessages {
+  readonly #ports: GossipThreadMessagesPorts;
+  readonly #observedAddresses = new Map<string, ObservedAddress>();
+  #addressLoggedMs = Number.NEGATIVE_INFINITY;
+  readonly #stalled: SelfCheck;
+  readonly #nameConflict: SelfCheck;
+
+  constructor(ports: GossipThreadMessagesPorts) {
+    this.#ports = ports;
+    const { clock, state } = ports;
+    this.#stalled = new SelfCheck(clock, state, {
+      ...stalled,
+      criticalMs: 60_000,
+      passingOutput: 'the agent runs again',
+    });
+    this.#nameConflict = new SelfCheck(clock, state, {
+      id: 'agent-name-conflict',
+      name: 'another agent uses this node name',
+      criticalMs: nameConflictMs,
+      passingOutput: 'no other agent has used this node name for 10 minutes',
+    });
+  }
+
+  receive(message: GossipThreadMessage): void {
+    const { logger } = this.#ports;
+    switch (message.kind) {
+      case 'name-taken': {
+        const { name, address, id } = message.other;
+        this.#ports.onNameTaken(
+          `the node name ${name} is in use by another agent at ${address} (node id ${id || 'unknown'}): choose another node_name, or stop that agent`,
+        );
+        return;
+      }
+      case 'name-conflict': {
+        const { name, address, id } = message.other;
+        logger.warn('another agent uses the name of this node', { ...message.other });
+        this.#record('security.name_conflict', `${address} uses the name ${name}`, {
+          Address: address,
+          Id: id,
+        });
+        this.#nameConflict.report(
+          `an agent at ${address} also uses the node name ${name}, so its host is not monitored: give it another node_name`,
+        );
+        return;
+      }
+      case 'rejected-packets': {
+        const { reasons, sources } = message.report;
+        const total = Object.values(reasons).reduce((sum, count) => sum + count, 0);
+        logger.warn(
+          'dropped gossip packets that could not be decrypted or decoded (wrong key or another cluster)',
+          { reasons, sources },
+        );
+        this.#record('security.rejected', `dropped ${total} foreign gossip packets and streams`, {
+          Reasons: { ...reasons },
+          Sources: sources.map(({ host, count }) => ({ Host: host, Count: count })),
+        });
+        return;
+      }
+      case 'observed-address':
+        this.#onObservedAddress(message.address, message.by);
+        return;
+      case 'stall':
+        logger[message.stallMs >= stallWarningMs ? 'warn' : 'debug'](
+          `the gossip thread was blocked for ${message.stallMs.toFixed(0)} ms`,
+        );
+        return;
+      case 'main-stall': {
+        const { stallMs } = message;
+        const text = `the main thread of this agent was blocked for ${(stallMs / 1000).toFixed(1)} s`;
+        logger.warn(text);
+        this.#record('agent.stalled', text, { StallMs: Math.round(stallMs) });
+        this.#stalled.report(text);
+        return;
+      }
+      case 'disk':
+        logger.error(message.message);
+        return;
+    }
+  }
+
+  /** Newest last. */
+  observedAddresses(): ObservedAddress[] {
+    return [...this.#observedAddresses.values()];
+  }
+
+  stop(): void {
+    this.#stalled.stop();
+    this.#nameConflict.stop();
+  }
+
+  /** Each member repeats this every few minutes; an address is logged once. */
+  #onObservedAddress(address: string, by: string): void {
+    const { clock, logger } = this.#ports;
+    const isKnown = this.#observedAddresses.delete(address);
+    if (!isKnown && clock.nowMs() - this.#addressLoggedMs >= observedAddressLogMs) {
+      this.#addressLoggedMs = clock.nowMs();
+      logger.warn(
+        `${by} receives gossip of this agent from ${address}, which is not the advertised address: this host is behind NAT, or advertise_addr is wrong`,
+      );
+    }
+    this.#observedAddresses.set(address, { address, by, atMs: clock.wallMs() });
+    const [oldest] = this.#observedAddresses.keys();
+    if (this.#observedAddresses.size > observedAddressesMax) this.#observedAddresses.delete(oldest!);
+  }
+
+  #record(event: EventDraft['event'], output: string, evidence: EventDraft['evidence']): void {
+    this.#ports.record({ kind: 'event', observedAtMs: this.#ports.clock.wallMs(), event, output, evidence });
+  }
+}

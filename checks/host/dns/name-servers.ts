@@ -1,0 +1,148 @@
+/**
+ * Queries name servers. As in glibc, the next server is queried when one does not respond or fails, and the answer of an earlier server
+ * has priority. Unlike glibc, it sends the next query after one second instead of five, and accepts late answers.
+ *
+ * Each query has its own c-ares resolver with one server, because a shared resolver shortens its timeout to a few times the latency
+ * that it has measured, and ignores the answer to a query that it has repeated.
+ */
+import dns from 'node:dns';
+import { open } from 'node:fs/promises';
+import { NetworkError } from '../../../proto/check-host.ts';
+import type { Endpoint } from '../../../proto/host.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import { sleep } from '../../../proto/notifier.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
+import { findOpenFileError } from '../../open-file-limits.ts';
+import { type Attempt, firstSuccess } from '../network/first-success.ts';
+
+/** The answer of a name server. */
+export interface Answer<Found> {
+  readonly found: readonly Found[];
+  /** Why nothing was found: the name does not exist, or has no records of this type. */
+  readonly missing: 'ENOTFOUND' | 'ENODATA';
+  readonly server: Endpoint;
+}
+
+export type Query<Found> = (resolver: dns.promises.Resolver, name: string) => Promise<readonly Found[]>;
+
+/** A lookup has failed. The message starts with `lookup NAME`. */
+export class LookupError extends NetworkError {}
+
+const clock = hostClock({ keepAlive: true });
+const nextQueryMs = 1_000;
+const queriesPerServer = 5;
+/** The timeout of the check applies, not that of c-ares. */
+const resolverTimeoutMs = 2 ** 31 - 1;
+
+/** The name servers for one lookup, which may query several names. */
+export class NameServers {
+  readonly #servers: readonly Endpoint[];
+  readonly #timeoutMs: number;
+  /** Servers that do not respond, with the reason. They are not queried again. */
+  readonly #unavailable = new Map<Endpoint, string>();
+
+  /** `timeoutMs`: time after which "no such host" from a later server counts although an earlier one has not responded. */
+  constructor(servers: readonly Endpoint[], timeoutMs: number) {
+    this.#servers = servers;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Rejects with a LookupError that names all servers when none has responded. */
+  async query<Found>(name: string, query: Query<Found>, signal: AbortSignal): Promise<Answer<Found>> {
+    const startedAtMs = performance.now();
+    const failures = new Map(this.#unavailable);
+    const queryServer =
+      (server: Endpoint): Attempt<Answer<Found>> =>
+      async (stop) => {
+        if (failures.has(server)) throw new Error(failures.get(server));
+        try {
+          const answer = await queryOnce(server, name, query, stop);
+          if (answer.found.length === 0) {
+            await this.#waitForEarlier(
+              server,
+              failures,
+              this.#timeoutMs - (performance.now() - startedAtMs),
+              stop,
+            );
+          }
+          return answer;
+        } catch (error) {
+          const { code = '', message } = error as NodeJS.ErrnoException;
+          const text = failureTexts[code] ?? message;
+          if (!stop.aborted) failures.set(server, text);
+          if (code === 'ECONNREFUSED') this.#unavailable.set(server, text);
+          throw error;
+        }
+      };
+    const attempts = Array.from({ length: queriesPerServer }, () => this.#servers.map(queryServer)).flat();
+    try {
+      return await firstSuccess(attempts, nextQueryMs, signal);
+    } catch (error) {
+      if (signal.aborted && signal.reason.code !== 'ETIMEDOUT') throw signal.reason;
+      const openFileError =
+        error instanceof AggregateError ? error.errors.find(findOpenFileError) : undefined;
+      if (openFileError !== undefined) throw openFileError;
+      const reasons = this.#servers.map(
+        (server) => `on ${formatAddress(server)}: ${failures.get(server) ?? noResponse}`,
+      );
+      throw new LookupError(
+        signal.aborted ? 'ETIMEDOUT' : 'EAI_AGAIN',
+        `lookup ${name} ${reasons.join('; ')}`,
+      );
+    }
+  }
+
+  /** Servers may have different names. An earlier server in resolv.conf has priority if it responds in time. */
+  async #waitForEarlier(
+    server: Endpoint,
+    failures: ReadonlyMap<Endpoint, string>,
+    waitMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const earlier = this.#servers.slice(0, this.#servers.indexOf(server));
+    const pending = earlier.filter((other) => !failures.has(other));
+    if (pending.length === 0) return;
+    await sleep(clock, Math.max(0, waitMs), signal);
+    if (!signal.aborted) for (const other of pending) this.#unavailable.set(other, noResponse);
+  }
+}
+
+const noResponse = 'i/o timeout';
+
+const failureTexts: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'connection refused',
+  ESERVFAIL: 'server misbehaving',
+  EREFUSED: 'the server refused the query',
+  ENOTIMP: 'the server does not support this query',
+  EFORMERR: 'the server could not parse the query',
+  EBADRESP: 'invalid response',
+};
+
+/** The server has responded that there are no records. */
+export function isNegative(code: string): boolean {
+  return code === 'ENOTFOUND' || code === 'ENODATA' || code === 'EBADNAME';
+}
+
+async function queryOnce<Found>(
+  server: Endpoint,
+  name: string,
+  query: Query<Found>,
+  signal: AbortSignal,
+): Promise<Answer<Found>> {
+  const resolver = new dns.promises.Resolver({ timeout: resolverTimeoutMs, tries: 1 });
+  resolver.setServers([formatAddress(server)]);
+  const cancel = () => resolver.cancel();
+  signal.addEventListener('abort', cancel, { once: true });
+  try {
+    return { found: await query(resolver, name), missing: 'ENODATA', server };
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException;
+    // c-ares returns the same code when there are no free file descriptors. Then, opening a file throws the real error.
+    if (code === 'ECONNREFUSED') await (await open('/dev/null')).close();
+    if (!isNegative(code)) throw error;
+    return { found: [], missing: code === 'ENODATA' ? code : 'ENOTFOUND', server };
+  } finally {
+    signal.removeEventListener('abort', cancel);
+    resolver.cancel();
+  }
+}

@@ -1,0 +1,131 @@
+/** Reads the files that configure name resolution: hosts(5), resolv.conf(5) and nsswitch.conf(5). */
+import { readFile, stat } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import type { Endpoint } from '../../../proto/host.ts';
+import { findOpenFileError } from '../../open-file-limits.ts';
+
+export interface Address {
+  readonly address: string;
+  readonly family: 4 | 6;
+}
+
+/** Null when the text is not an IP address. */
+export function addressOf(text: string): Address | null {
+  const family = isIP(text);
+  return family === 0 ? null : { address: text, family: family as 4 | 6 };
+}
+
+export function parseHosts(text: string): Map<string, Address[]> {
+  const names = new Map<string, Address[]>();
+  for (const words of linesOf(text, /#.*/)) {
+    const address = addressOf(words[0]!);
+    if (address === null) continue;
+    for (const alias of words.slice(1)) {
+      const name = alias.toLowerCase();
+      names.set(name, [...(names.get(name) ?? []), address]);
+    }
+  }
+  return names;
+}
+
+export interface ResolvConf {
+  /** The first three, as in glibc. */
+  readonly servers: readonly Endpoint[];
+  readonly search: readonly string[];
+  /** Names with fewer dots are first queried with the search list. */
+  readonly ndots: number;
+  /** Time to wait for one server, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+const serversMax = 3;
+
+/** Without a search list in the file, it is the domain of `hostName`. */
+export function parseResolvConf(text: string, hostName = '', port = 53): ResolvConf {
+  const servers: Endpoint[] = [];
+  let search: readonly string[] = hostName.split('.').slice(1).join('.').split(' ');
+  const options = new Map<string, number>();
+  for (const [key, ...values] of linesOf(text, /^\s*[#;].*/)) {
+    if (key === 'nameserver' && isIP(values[0] ?? '') !== 0) servers.push({ host: values[0]!, port });
+    if (key === 'search' || key === 'domain') search = values;
+    if (key === 'options') {
+      for (const [name, value] of values.map((option) => option.split(':')))
+        options.set(name!, Number(value) || 0);
+    }
+  }
+  return {
+    servers: servers.length === 0 ? [{ host: '127.0.0.1', port }] : servers.slice(0, serversMax),
+    search: search.map((domain) => domain.replace(/\.$/, '')).filter((domain) => domain !== ''),
+    ndots: Math.min(options.get('ndots') ?? 1, 15),
+    timeoutMs: Math.min(Math.max(options.get('timeout') ?? 5, 1), 30) * 1_000,
+  };
+}
+
+/** Result of a source, as nsswitch.conf names it. */
+export type SourceStatus = 'SUCCESS' | 'NOTFOUND' | 'UNAVAIL' | 'TRYAGAIN';
+
+export interface NameSource {
+  readonly name: string;
+  /** After these results no further source is used. */
+  readonly final: ReadonlySet<SourceStatus>;
+}
+
+const statuses: readonly SourceStatus[] = ['SUCCESS', 'NOTFOUND', 'UNAVAIL', 'TRYAGAIN'];
+
+/** The sources in the `hosts` line in order; `files` and `dns` without such a line. */
+export function parseNsswitch(text: string): readonly NameSource[] {
+  const line = linesOf(text, /#.*/).find(([key]) => key === 'hosts:' || key?.startsWith('hosts:'));
+  const words = (line ?? ['hosts:', 'files', 'dns']).join(' ').slice('hosts:'.length);
+  const sources: Array<{ name: string; final: Set<SourceStatus> }> = [];
+  for (const [word, actions] of words.matchAll(/\[([^\]]*)\]|[^\s[]+/g)) {
+    if (actions === undefined) sources.push({ name: word.toLowerCase(), final: new Set(['SUCCESS']) });
+    else for (const action of actions.trim().split(/\s+/)) applyAction(sources.at(-1)?.final, action);
+  }
+  return sources;
+}
+
+/** `NOTFOUND=return`, or `!UNAVAIL=return` for all other results. */
+function applyAction(final: Set<SourceStatus> | undefined, action: string): void {
+  const [, not, status, verb] = /^(!?)(\w+)=(\w+)$/.exec(action.toUpperCase()) ?? [];
+  for (const each of statuses) {
+    if ((each === status) === (not === '!')) continue;
+    if (verb === 'RETURN') final?.add(each);
+    else final?.delete(each);
+  }
+}
+
+/** The words of each line that is not empty. */
+function linesOf(text: string, comment: RegExp): string[][] {
+  return text
+    .split('\n')
+    .map((line) => line.replace(comment, '').trim())
+    .filter((line) => line !== '')
+    .map((line) => line.split(/\s+/));
+}
+
+/**
+ * Reads and parses a file again when it has changed. A file that is missing or not readable counts as empty. Without free file
+ * descriptors it rejects instead, because the empty result would be cached.
+ */
+export function cachedFile<Content>(
+  path: string,
+  parse: (text: string) => Content,
+  read: (path: string, encoding: 'utf8') => Promise<string> = readFile,
+): () => Promise<Content> {
+  let cached: { readonly stamp: string; readonly content: Content } | null = null;
+  return async () => {
+    const stamp = await stat(path).then(
+      ({ mtimeMs, size, ino }) => `${mtimeMs} ${size} ${ino}`,
+      () => 'missing',
+    );
+    if (cached?.stamp !== stamp) {
+      cached = { stamp, content: parse(await read(path, 'utf8').catch(emptyUnlessShortage)) };
+    }
+    return cached.content;
+  };
+}
+
+function emptyUnlessShortage(error: unknown): string {
+  if (findOpenFileError(error) !== undefined) throw error;
+  return '';
+}

@@ -1,0 +1,40 @@
+/** DNS queries of `dns` checks, to the host's name servers or to the one in the definition. */
+import type dns from 'node:dns';
+import { NetworkError, type Resolver } from '../../../proto/check-host.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
+import { withinDeadline } from '../network/deadline.ts';
+import { networkError } from '../network/network-error.ts';
+import { LookupError, NameServers } from './name-servers.ts';
+import { cachedFile, parseResolvConf } from './resolver-files.ts';
+
+export function hostResolver(resolvConfPath = '/etc/resolv.conf'): Resolver {
+  const resolvConf = cachedFile(resolvConfPath, parseResolvConf);
+  return {
+    async resolve(name, type, { server, ...limits }) {
+      const timedOut = () => new NetworkError('ETIMEDOUT', `lookup ${name}: i/o timeout`);
+      const work = async (signal: AbortSignal) => {
+        const conf = await resolvConf();
+        const nameServers = new NameServers(server === null ? conf.servers : [server], conf.timeoutMs);
+        const query = async (resolver: dns.promises.Resolver) =>
+          ((await resolver.resolve(name, type)) as readonly DnsRecord[]).map(toText);
+        return nameServers.query(name, query, signal);
+      };
+      const answer = await withinDeadline(limits, timedOut, work).catch((error) => {
+        throw error instanceof NetworkError ? error : networkError(error, 'udp', name);
+      });
+      if (answer.found.length > 0) return answer.found;
+      const reason = answer.missing === 'ENODATA' ? 'no records of this type' : 'no such host';
+      throw new LookupError(answer.missing, `lookup ${name} on ${formatAddress(answer.server)}: ${reason}`);
+    },
+  };
+}
+
+/** `A`, `AAAA`, `CNAME`, `NS` and `PTR` records are strings, a `TXT` record is a list of strings. */
+type DnsRecord = string | readonly string[] | dns.MxRecord | dns.SrvRecord;
+
+function toText(record: DnsRecord): string {
+  if (typeof record === 'string') return record;
+  if ('exchange' in record) return `${record.priority} ${record.exchange}`;
+  if ('port' in record) return `${record.priority} ${record.weight} ${record.port} ${record.name}`;
+  return record.join('');
+}

@@ -1,0 +1,58 @@
+/** Expiry of the certificates that a TLS server presents. */
+import { X509Certificate } from 'node:crypto';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
+import type { CertificateFacts } from '../../../proto/check-host.ts';
+import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { trustedIssuerOf } from './trusted-cas.ts';
+
+/** Real chains have at most five. */
+const certificatesMax = 20;
+
+/**
+ * The certificate of the chain that expires first; null when the server presented none.
+ *
+ * A server may send more certificates than clients need: verification stops at the first authority that is trusted or was signed
+ * by a trusted one. Since 2021, for example, many servers have sent a certificate from the expired "DST Root CA X3" and still
+ * work. So of all paths to a trusted authority, the one that is valid longest counts.
+ */
+export async function certificateOf(socket: TLSSocket, tls: TlsSettings): Promise<CertificateFacts | null> {
+  const chain = chainOf(socket);
+  if (chain.length === 0) return null;
+  const whole = firstToExpire(chain);
+  if (!whole.isAuthority) return whole;
+  const paths = [whole];
+  for (const [index, certificate] of chain.entries()) {
+    const issuer = await trustedIssuerOf(certificate, tls);
+    if (issuer !== undefined) paths.push(firstToExpire([...chain.slice(0, index + 1), issuer]));
+  }
+  return paths.reduce((best, path) => (path.validToMs > best.validToMs ? path : best));
+}
+
+/** Begins with the server's own certificate; each is signed by the next. */
+function chainOf(socket: TLSSocket): X509Certificate[] {
+  const chain: X509Certificate[] = [];
+  let next: PeerCertificate | undefined = socket.getPeerCertificate(true);
+  while (next?.raw !== undefined && chain.length < certificatesMax) {
+    const { issuerCertificate } = next as { issuerCertificate?: PeerCertificate };
+    chain.push(new X509Certificate(next.raw));
+    // A root certificate is its own issuer.
+    next = issuerCertificate === next ? undefined : issuerCertificate;
+  }
+  return chain;
+}
+
+function firstToExpire(chain: readonly X509Certificate[]): CertificateFacts {
+  const facts = chain.map((certificate, index) => ({
+    subject: nameOf(certificate),
+    validToMs: Date.parse(certificate.validTo),
+    isAuthority: index > 0,
+  }));
+  return facts.reduce((first, other) => (other.validToMs < first.validToMs ? other : first));
+}
+
+/** The common name, or for authorities without one the last part of the subject. */
+function nameOf({ subject }: X509Certificate): string {
+  const parts = subject.split('\n');
+  const part = parts.find((text) => text.startsWith('CN=')) ?? parts.at(-1)!;
+  return part.replace(/^[^=]*=/, '');
+}

@@ -1,0 +1,85 @@
+/** Opens TCP, TLS and Unix connections for checks. */
+import net from 'node:net';
+import tls from 'node:tls';
+import { NetworkError } from '../../../proto/check-host.ts';
+import type { Endpoint } from '../../../proto/host.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
+import type { Lookup } from '../dns/lookup.ts';
+import { firstSuccess } from './first-success.ts';
+
+/** Time until the next address is tried in parallel: the "Connection Attempt Delay" of RFC 8305, section 8. */
+export const nextAddressMs = 250;
+
+/**
+ * Connects to the first address of `target` that accepts. Every attempt continues until the signal aborts, because after a lost
+ * packet the kernel needs a second to try again.
+ */
+export async function connectTcp(target: Endpoint, lookup: Lookup, signal: AbortSignal): Promise<net.Socket> {
+  const addresses = await lookup(target.host, signal);
+  const attempts = addresses.map(
+    ({ address }) =>
+      (stop: AbortSignal) =>
+        ready(net.connect({ host: address, port: target.port }), 'connect', stop),
+  );
+  const first = formatAddress({ host: addresses[0]!.address, port: target.port });
+  return withTimeoutText(
+    `dial tcp ${first}: i/o timeout`,
+    signal,
+    firstSuccess(attempts, nextAddressMs, signal),
+  );
+}
+
+export function connectUnix(path: string, signal: AbortSignal): Promise<net.Socket> {
+  return ready(net.connect({ path }), 'connect', signal);
+}
+
+/** Performs the TLS handshake on a connected socket. */
+export function startTls(
+  socket: net.Socket,
+  options: tls.ConnectionOptions,
+  signal: AbortSignal,
+): Promise<tls.TLSSocket> {
+  const secured = ready(tls.connect({ ...options, socket }), 'secureConnect', signal);
+  return withTimeoutText('TLS handshake timeout', signal, secured);
+}
+
+/** Replaces the error of a timeout, so that it names the step that did not end. */
+async function withTimeoutText<Result>(
+  text: string,
+  signal: AbortSignal,
+  step: Promise<Result>,
+): Promise<Result> {
+  try {
+    return await step;
+  } catch (error) {
+    if (error !== signal.reason || (error as NetworkError).code !== 'ETIMEDOUT') throw error;
+    throw new NetworkError('ETIMEDOUT', text);
+  }
+}
+
+/** Resolves with the socket after `event`. An earlier error or abort destroys the socket. */
+function ready<SocketType extends net.Socket>(
+  socket: SocketType,
+  event: 'connect' | 'secureConnect',
+  signal: AbortSignal,
+): Promise<SocketType> {
+  return new Promise((resolve, reject) => {
+    const settle = (error: unknown) => {
+      signal.removeEventListener('abort', onAbort);
+      socket.removeListener('error', settle);
+      socket.removeListener('close', onClose);
+      // Without a listener, a later error would end the agent.
+      socket.on('error', () => {});
+      if (error === null) return resolve(socket);
+      socket.destroy();
+      reject(error);
+    };
+    const onAbort = () => settle(signal.reason);
+    const onClose = () => settle(new NetworkError('EOF', 'EOF'));
+    socket.once('error', settle);
+    socket.once('close', onClose);
+    socket.once(event, () => settle(null));
+    signal.addEventListener('abort', onAbort, { once: true });
+    if (signal.aborted) onAbort();
+  });
+}

@@ -1,0 +1,52 @@
+/** One timeout for a whole network operation of a check, from the DNS lookup to the last byte. */
+import { NetworkError } from '../../../proto/check-host.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import { afterRunning } from '../../../proto/running-time.ts';
+
+export interface Deadline {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+}
+
+const clock = hostClock({ keepAlive: true });
+
+/**
+ * Runs `work` until the timeout, or until the check is stopped. `work` must end when its signal aborts. It may then reject with
+ * an error that names the step it was waiting for; otherwise the error from `timedOut` is used.
+ */
+export function withinDeadline<Result>(
+  { timeoutMs, signal }: Deadline,
+  timedOut: () => NetworkError,
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const abort = new AbortController();
+    const end = (error: NetworkError) => {
+      abort.abort(error);
+      // `work` can reject first, with the better error.
+      setImmediate(reject, error);
+    };
+    const onAbort = () => end(new NetworkError('ABORTED', 'the check was stopped'));
+    const timer = afterRunning(clock, Math.max(0, timeoutMs), () => end(timedOut()));
+    signal?.addEventListener('abort', onAbort, { once: true });
+    if (signal?.aborted) onAbort();
+    work(abort.signal)
+      .then(resolve, reject)
+      .finally(() => {
+        timer.cancel();
+        signal?.removeEventListener('abort', onAbort);
+        // Stops attempts that are not needed any more.
+        abort.abort();
+      });
+  });
+}
+
+/** Rejects with the signal's reason when it aborts. For promises that cannot be cancelled. */
+export function unlessAborted<Result>(signal: AbortSignal, promise: Promise<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const onAbort = () => reject(signal.reason);
+    signal.addEventListener('abort', onAbort, { once: true });
+    if (signal.aborted) onAbort();
+    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+  });
+}

@@ -1,0 +1,88 @@
+/** Connections of checks that only test whether a port accepts them: TCP, TLS, UDP. */
+import dgram from 'node:dgram';
+import type net from 'node:net';
+import type tls from 'node:tls';
+import type { Dialer, DialRequest, NetworkError } from '../../../proto/check-host.ts';
+import type { Address, Lookup } from '../dns/lookup.ts';
+import { certificateOf } from './certificates.ts';
+import { connectTcp, nextAddressMs, startTls } from './connect.ts';
+import { withinDeadline } from './deadline.ts';
+import { firstSuccess } from './first-success.ts';
+import { networkError, timeoutError } from './network-error.ts';
+import { tlsOptions } from './tls-options.ts';
+
+export function hostDialer(lookup: Lookup): Dialer {
+  return {
+    tcp: (request) =>
+      dial(request, 'tcp', async (signal) => {
+        const socket = await connect(request, lookup, signal);
+        const { tls } = request;
+        const certificate = tls === null ? null : await certificateOf(socket as tls.TLSSocket, tls);
+        socket.destroy();
+        return { certificate };
+      }),
+    udp: (request) => dial(request, 'udp', (signal) => sendEmptyDatagram(request, lookup, signal)),
+  };
+}
+
+type UdpRequest = Omit<DialRequest, 'tls'>;
+
+async function dial<Result>(
+  request: UdpRequest,
+  network: 'tcp' | 'udp',
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await withinDeadline(request, () => timeoutError(network, request.target), work);
+  } catch (error) {
+    throw networkError(error, network, request.target);
+  }
+}
+
+/** A connected socket, with TLS if the request has settings for it. `alpn` are the protocols to offer. */
+export async function connect(
+  { target, tls }: Pick<DialRequest, 'target' | 'tls'>,
+  lookup: Lookup,
+  signal: AbortSignal,
+  alpn: readonly string[] = [],
+): Promise<net.Socket> {
+  const options = tls === null ? null : await tlsOptions(tls, target.host);
+  const socket = await connectTcp(target, lookup, signal);
+  return options === null ? socket : startTls(socket, { ...options, ALPNProtocols: [...alpn] }, signal);
+}
+
+/** True when an address responded; false when there was neither a response nor an error before the timeout. */
+async function sendEmptyDatagram(
+  { target }: UdpRequest,
+  lookup: Lookup,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const addresses = await lookup(target.host, signal);
+  const attempts = addresses.map((address) => (stop: AbortSignal) => sendTo(address, target.port, stop));
+  try {
+    return await firstSuccess(attempts, nextAddressMs, signal);
+  } catch (error) {
+    if (error === signal.reason && (error as NetworkError).code === 'ETIMEDOUT') return false;
+    throw error;
+  }
+}
+
+/** Resolves when a response has arrived. ICMP "port unreachable" is reported as ECONNREFUSED on a connected socket. */
+function sendTo({ address, family }: Address, port: number, signal: AbortSignal): Promise<true> {
+  return new Promise((resolve, reject) => {
+    const socket = dgram.createSocket(family === 6 ? 'udp6' : 'udp4');
+    const finish = (settle: () => void) => {
+      signal.removeEventListener('abort', onAbort);
+      socket.removeAllListeners();
+      socket.on('error', () => {});
+      socket.close();
+      settle();
+    };
+    const onAbort = () => finish(() => reject(signal.reason));
+    socket.once('error', (error) => finish(() => reject(error)));
+    socket.once('message', () => finish(() => resolve(true)));
+    socket.once('connect', () => socket.send(new Uint8Array()));
+    signal.addEventListener('abort', onAbort, { once: true });
+    socket.connect(port, address);
+  });
+}

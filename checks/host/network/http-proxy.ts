@@ -1,0 +1,99 @@
+/**
+ * The proxy that an HTTP check uses. Consul's checks follow HTTP_PROXY, HTTPS_PROXY and NO_PROXY by the rules of Go's
+ * `http.ProxyFromEnvironment`, so these do as well.
+ */
+import { once } from 'node:events';
+import http from 'node:http';
+import { BlockList, isIP, type Socket } from 'node:net';
+import { NetworkError } from '../../../proto/check-host.ts';
+import { unlessAborted } from './deadline.ts';
+
+/** Null: no proxy for this URL. */
+export type ProxyFor = (url: URL) => URL | null;
+
+/** `host` is lower-case and without brackets. */
+type Exclusion = (host: string, port: string) => boolean;
+
+const loopback = new BlockList();
+loopback.addSubnet('127.0.0.0', 8);
+loopback.addAddress('::1', 'ipv6');
+
+export function proxyFromEnvironment(env: Readonly<Record<string, string | undefined>>): ProxyFor {
+  const read = (name: string) => env[name] || env[name.toLowerCase()] || '';
+  const httpProxy = parseProxy(read('HTTP_PROXY'));
+  const httpsProxy = parseProxy(read('HTTPS_PROXY'));
+  const exclusions = read('NO_PROXY')
+    .toLowerCase()
+    .split(',')
+    .map((entry) => parseExclusion(entry.trim()));
+  return (url) => {
+    const isHttps = url.protocol === 'https:';
+    const host = url.hostname.replace(/^\[|\]$/g, '');
+    const port = url.port || (isHttps ? '443' : '80');
+    if (host === 'localhost' || contains(loopback, host)) return null;
+    return exclusions.some((excludes) => excludes(host, port)) ? null : isHttps ? httpsProxy : httpProxy;
+  };
+}
+
+/** `host:port` means an HTTP proxy. */
+function parseProxy(text: string): URL | null {
+  const url = /^(?:https?|socks5):\/\//i.test(text) ? text : `http://${text}`;
+  return text !== '' && URL.canParse(url) ? new URL(url) : null;
+}
+
+/** `*`, a subnet, an address, or a domain with its subdomains; `.domain` and `*.domain` mean only the subdomains. */
+function parseExclusion(entry: string): Exclusion {
+  if (entry === '*') return () => true;
+  const [, subnet = '', prefix] = /^(.+)\/(\d+)$/.exec(entry) ?? [];
+  if (isIP(subnet) !== 0 && Number(prefix) <= (isIP(subnet) === 6 ? 128 : 32)) {
+    const list = new BlockList();
+    list.addSubnet(subnet, Number(prefix), familyOf(subnet));
+    return (host) => contains(list, host);
+  }
+  const [, name = '', port] =
+    isIP(entry) === 0 ? (/^\[?(.*?)\]?(?::(\d+))?$/.exec(entry) ?? []) : ['', entry];
+  const domain = name.replace(/^\*(?=\.)/, '');
+  const matches = (host: string) =>
+    host === domain || (isIP(domain) === 0 && host.endsWith(domain.startsWith('.') ? domain : `.${domain}`));
+  return (host, itsPort) => domain !== '' && matches(host) && (port === undefined || port === itsPort);
+}
+
+function contains(list: BlockList, host: string): boolean {
+  return isIP(host) !== 0 && list.check(host, familyOf(host));
+}
+
+function familyOf(address: string): 'ipv4' | 'ipv6' {
+  return isIP(address) === 6 ? 'ipv6' : 'ipv4';
+}
+
+/** The header with the proxy's user and password, if its URL has them. */
+export function proxyHeaders(proxy: URL): Record<string, string> {
+  const credentials = basicAuthorization(proxy);
+  return credentials === null ? {} : { 'Proxy-Authorization': credentials };
+}
+
+/** Header value for the user and password of a URL; null without both. They may have any bytes, not only UTF-8. */
+export function basicAuthorization({ username, password }: URL): string | null {
+  if (username === '' && password === '') return null;
+  const bytes = `${username}:${password}`.replace(/%([0-9a-f]{2})/gi, (_, hex) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+  return `Basic ${Buffer.from(bytes, 'latin1').toString('base64')}`;
+}
+
+/** Asks the proxy at the other end of `socket` to connect to `target` (`host:port`). Afterwards the socket leads there. */
+export async function openTunnel(
+  socket: Socket,
+  target: string,
+  proxy: URL,
+  signal: AbortSignal,
+): Promise<void> {
+  const headers = { Host: target, ...proxyHeaders(proxy) };
+  const request = http.request({ method: 'CONNECT', path: target, headers, createConnection: () => socket });
+  request.on('error', () => {});
+  request.end();
+  const [response] = (await unlessAborted(signal, once(request, 'connect'))) as [http.IncomingMessage];
+  if (response.statusCode === 200) return;
+  const { statusCode, statusMessage } = response;
+  throw new NetworkError('PROXY', `proxy ${proxy.host} refused to connect: ${statusCode} ${statusMessage}`);
+}

@@ -1,0 +1,245 @@
+/**
+ * HTTP client for checks. Every request opens its own connection, as in Consul, so that a check also notices when a server
+ * accepts no new connections.
+ */
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import {
+  type HttpClient,
+  type HttpRequest,
+  type HttpResponse,
+  NetworkError,
+} from '../../../proto/check-host.ts';
+import type { Endpoint } from '../../../proto/host.ts';
+import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
+import type { Lookup } from '../dns/lookup.ts';
+import { certificateOf } from './certificates.ts';
+import { connectTcp, connectUnix, startTls } from './connect.ts';
+import { unlessAborted, withinDeadline } from './deadline.ts';
+import { readBody } from './http-body.ts';
+import {
+  basicAuthorization,
+  openTunnel,
+  type ProxyFor,
+  proxyFromEnvironment,
+  proxyHeaders,
+} from './http-proxy.ts';
+import { Http1Reader } from './http1-reader.ts';
+import { joinHeaders, unlessClosed, withSession } from './http2.ts';
+import { networkError } from './network-error.ts';
+import { tlsOptions } from './tls-options.ts';
+
+export function hostHttp(lookup: Lookup, proxyFor: ProxyFor = proxyFromEnvironment(process.env)): HttpClient {
+  return {
+    request: (request) =>
+      withinDeadline(
+        request,
+        () => timeout,
+        (signal) => followRedirects(request, { lookup, proxyFor, signal }),
+      ),
+  };
+}
+
+interface Context {
+  readonly lookup: Lookup;
+  readonly proxyFor: ProxyFor;
+  readonly signal: AbortSignal;
+}
+
+/** Go's text, as Consul's users know it. */
+const timeout = new NetworkError(
+  'ETIMEDOUT',
+  'context deadline exceeded (Client.Timeout exceeded while awaiting headers)',
+);
+
+async function followRedirects(first: HttpRequest, context: Context): Promise<HttpResponse> {
+  let request = first;
+  for (let redirects = 0; ; redirects++) {
+    const response = await send(request, context);
+    if (!/^30[12378]$/.test(`${response.status}`) || first.redirectsMax === 0) return response;
+    const next = redirected(request, response);
+    if (next === null) return response;
+    if (redirects === first.redirectsMax) {
+      throw new NetworkError('TOO_MANY_REDIRECTS', `stopped after ${first.redirectsMax} redirects`);
+    }
+    request = next;
+  }
+}
+
+/** The next request, by the rules of Go: 307 and 308 repeat the request, other redirects become a GET. Null: do not follow. */
+function redirected(request: HttpRequest, response: HttpResponse): HttpRequest | null {
+  const repeats = response.status >= 307;
+  // Headers are read as latin1, so each character is one byte of the original text.
+  const location = (response.headers.location ?? '').replace(/[\x80-\xff]/g, percentEncode);
+  if (location === '') {
+    if (repeats) return null;
+    throw new NetworkError('NO_LOCATION', `${response.status} response missing Location header`);
+  }
+  if (!URL.canParse(location, request.url)) {
+    throw new NetworkError('BAD_LOCATION', `failed to parse Location header "${location.slice(0, 200)}"`);
+  }
+  const from = new URL(request.url);
+  const to = new URL(location, request.url);
+  if (!/^https?:$/.test(to.protocol)) {
+    throw new NetworkError('BAD_LOCATION', `unsupported protocol scheme "${to.protocol.slice(0, -1)}"`);
+  }
+  const isPrivate = /^(?:host|authorization|cookie|proxy-authorization)$/i;
+  const headers = request.headers.filter(([name]) => to.host === from.host || !isPrivate.test(name));
+  if (repeats) return { ...request, url: to.href, headers };
+  return {
+    ...request,
+    url: to.href,
+    headers: headers.filter(([name]) => !/^content-/i.test(name)),
+    method: request.method === 'HEAD' ? 'HEAD' : 'GET',
+    body: '',
+  };
+}
+
+function percentEncode(byte: string): string {
+  return `%${byte.charCodeAt(0).toString(16).toUpperCase()}`;
+}
+
+async function send(request: HttpRequest, context: Context): Promise<HttpResponse> {
+  const url = new URL(request.url);
+  const proxy = request.socketPath === undefined ? context.proxyFor(url) : null;
+  let socket: Socket | undefined;
+  try {
+    socket = await connect(request, url, proxy, context);
+    const isTls = socket instanceof TLSSocket && url.protocol === 'https:';
+    const certificate = isTls ? await certificateOf(socket as TLSSocket, tlsSettings(request)) : null;
+    const exchange = isTls && (socket as TLSSocket).alpnProtocol === 'h2' ? exchangeHttp2 : exchangeHttp1;
+    return { ...(await exchange(socket, request, url, proxy, context.signal)), certificate };
+  } catch (error) {
+    throw request.socketPath === undefined
+      ? networkError(error, 'tcp', endpointOf(url))
+      : networkError(error, 'unix', request.socketPath);
+  } finally {
+    socket?.destroy();
+  }
+}
+
+async function connect(
+  request: HttpRequest,
+  url: URL,
+  proxy: URL | null,
+  { lookup, signal }: Context,
+): Promise<Socket> {
+  if (request.socketPath !== undefined) return connectUnix(request.socketPath, signal);
+  const target = endpointOf(url);
+  const socket =
+    proxy === null ? await connectTcp(target, lookup, signal) : await connectToProxy(proxy, lookup, signal);
+  if (url.protocol !== 'https:') return socket;
+  if (proxy !== null) await openTunnel(socket, formatAddress(target), proxy, signal);
+  const options = await tlsOptions(tlsSettings(request), target.host);
+  return startTls(socket, { ...options, ALPNProtocols: ['h2', 'http/1.1'] }, signal);
+}
+
+async function connectToProxy(proxy: URL, lookup: Lookup, signal: AbortSignal): Promise<Socket> {
+  if (proxy.protocol === 'socks5:') throw new NetworkError('PROXY', 'SOCKS proxies are not supported');
+  const endpoint = endpointOf(proxy);
+  try {
+    const socket = await connectTcp(endpoint, lookup, signal);
+    if (proxy.protocol === 'http:') return socket;
+    return await startTls(socket, await tlsOptions(defaultTls, endpoint.host), signal);
+  } catch (error) {
+    const { code, message } = networkError(error, 'tcp', endpoint);
+    throw new NetworkError(code, `proxyconnect tcp: ${message}`);
+  }
+}
+
+type Exchanged = Omit<HttpResponse, 'certificate'>;
+
+async function exchangeHttp1(
+  socket: Socket,
+  request: HttpRequest,
+  url: URL,
+  proxy: URL | null,
+  signal: AbortSignal,
+): Promise<Exchanged> {
+  // A proxy for unencrypted requests gets the whole URL. With https it is a tunnel that only sees the encrypted connection.
+  const usesProxy = proxy !== null && url.protocol === 'http:';
+  const headers = [['Host', hostHeader(request, url)], ...requestHeaders(request, url)];
+  if (usesProxy) headers.push(...Object.entries(proxyHeaders(proxy)));
+  if (!hasHeader(request, 'connection')) headers.push(['Connection', 'close']);
+  const requestLine = `${request.method} ${usesProxy ? url.origin : ''}${url.pathname}${url.search} HTTP/1.1`;
+  const lines = [requestLine, ...headers.map(([name, value]) => `${name}: ${value}`), '', ''];
+  socket.write(lines.join('\r\n'), 'latin1');
+  if (request.body.length > 0) socket.write(request.body);
+
+  const reader = new Http1Reader(socket);
+  const { bodyLength, ...head } = await unlessAborted(signal, reader.head(request.method));
+  const encoding = head.headers['content-encoding'];
+  return { ...head, ...(await readBody(reader.body(bodyLength), encoding, request.bodyBytesMax, signal)) };
+}
+
+/** For servers that choose HTTP/2 in the TLS handshake; some support nothing else. */
+async function exchangeHttp2(
+  socket: Socket,
+  request: HttpRequest,
+  url: URL,
+  _proxy: URL | null,
+  signal: AbortSignal,
+): Promise<Exchanged> {
+  const headers: Record<string, string[]> = {};
+  for (const [name, value] of requestHeaders(request, url)) {
+    const key = name.toLowerCase();
+    if (!/^(?:connection|keep-alive|upgrade|te)$/.test(key)) headers[key] = [...(headers[key] ?? []), value];
+  }
+  const pseudoHeaders = {
+    ':method': request.method,
+    ':path': `${url.pathname}${url.search}`,
+    ':authority': hostHeader(request, url),
+  };
+  return withSession(socket, url.origin, async (session) => {
+    const stream = session.request(
+      { ...headers, ...pseudoHeaders },
+      { endStream: request.body.length === 0 },
+    );
+    if (request.body.length > 0) stream.end(request.body);
+    const [received] = await unlessAborted(signal, unlessClosed(session, once(stream, 'response')));
+    stream.on('error', () => {});
+    const response = joinHeaders(received);
+    const body = await readBody(stream, response['content-encoding'], request.bodyBytesMax, signal);
+    return { status: Number(response[':status']), statusText: '', headers: response, ...body };
+  });
+}
+
+function endpointOf(url: URL): Endpoint {
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  return { host, port: Number(url.port) || (url.protocol === 'https:' ? 443 : 80) };
+}
+
+const defaultTls: TlsSettings = { serverName: '', skipVerify: false, caFile: '', certFile: '', keyFile: '' };
+
+function tlsSettings({ tls }: HttpRequest): TlsSettings {
+  return tls ?? defaultTls;
+}
+
+function hasHeader({ headers }: HttpRequest, wanted: string): boolean {
+  return headers.some(([name]) => name.toLowerCase() === wanted);
+}
+
+function hostHeader({ headers }: HttpRequest, url: URL): string {
+  return headers.find(([name]) => name.toLowerCase() === 'host')?.[1] ?? url.host;
+}
+
+/** All headers except those that HTTP/1 and HTTP/2 write in different ways. */
+function requestHeaders(request: HttpRequest, url: URL): Array<readonly [name: string, value: string]> {
+  const headers = request.headers.filter(
+    ([name]) => !/^(?:host|content-length|transfer-encoding|trailer)$/i.test(name),
+  );
+  const credentials = basicAuthorization(url);
+  if (credentials !== null && !hasHeader(request, 'authorization'))
+    headers.push(['Authorization', credentials]);
+  if (request.body.length > 0 || /^(?:POST|PUT|PATCH)$/.test(request.method)) {
+    headers.push(['Content-Length', `${Buffer.byteLength(request.body)}`]);
+  }
+  // Go's client sends it, and some servers respond differently without it.
+  if (request.method !== 'HEAD' && !hasHeader(request, 'accept-encoding') && !hasHeader(request, 'range')) {
+    headers.push(['Accept-Encoding', 'gzip']);
+  }
+  // Values are sent as UTF-8. Both protocols write each character as one byte.
+  return headers.map(([name, value]) => [name, Buffer.from(value).toString('latin1')]);
+}

@@ -1,0 +1,213 @@
+/**
+ * Parses HTTP/1 responses by the rules of Go's client, so that a service that is healthy for Consul is also healthy for rollcall.
+ * Node's parser (llhttp, also used by undici) rejects some responses that Go accepts, even in its lenient mode: for example two
+ * equal Content-Length headers, or a space in the name of a header. http-parser-js differs from Go in other points.
+ */
+import { NetworkError } from '../../../proto/check-host.ts';
+
+/** Go's `MaxResponseHeaderBytes`. */
+const headBytesMax = 10_485_760;
+/** Headers beyond this size are not returned. Those that determine the length of the body are always used. */
+const returnedBytesMax = 262_144;
+/** Go's `max1xxResponses`. */
+const informationalMax = 5;
+const quotedLengthMax = 200;
+
+export interface Head {
+  readonly status: number;
+  readonly statusText: string;
+  /** Names in lower case; values of the same name are joined by `, `. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** In bytes if it is known. */
+  readonly bodyLength: number | 'chunked' | 'until close';
+}
+
+export class Http1Reader {
+  readonly #source: AsyncIterator<Buffer>;
+  #unread: Buffer = Buffer.alloc(0);
+
+  constructor(source: AsyncIterable<Buffer>) {
+    this.#source = source[Symbol.asyncIterator]();
+  }
+
+  /** Status and headers of the final response. Rejects with a NetworkError that has Go's text. */
+  async head(method: string): Promise<Head> {
+    if (!(await this.#fill())) throw new NetworkError('EOF', 'EOF');
+    const budget = { bytes: headBytesMax };
+    for (let informational = 0; informational <= informationalMax; informational++) {
+      const { status, statusText, version } = parseStatusLine(await this.#line(budget));
+      const headers = await this.#headers(budget);
+      // The final response follows, except after 101 Switching Protocols.
+      if (status >= 100 && status <= 199 && status !== 101) continue;
+      const bodyLength = headers.bodyLength(version, method, status);
+      return { status, statusText, headers: headers.joined(), bodyLength };
+    }
+    throw malformed('too many 1xx informational responses');
+  }
+
+  /** Throws when the connection ends before the body does. */
+  async *body(length: Head['bodyLength']): AsyncGenerator<Buffer> {
+    if (length === 'until close') {
+      while (await this.#fill()) yield this.#take(Number.POSITIVE_INFINITY);
+    } else if (length === 'chunked') {
+      for (let size = await this.#chunkSize(); size > 0; size = await this.#chunkSize()) {
+        yield* this.#exactly(size);
+        if ((await this.#line()) !== '') throw malformed('malformed chunked encoding');
+      }
+    } else {
+      yield* this.#exactly(length);
+    }
+  }
+
+  async *#exactly(bytes: number): AsyncGenerator<Buffer> {
+    for (let missing = bytes; missing > 0; ) {
+      if (!(await this.#fill())) throw unexpectedEnd();
+      const part = this.#take(missing);
+      missing -= part.length;
+      yield part;
+    }
+  }
+
+  async #chunkSize(): Promise<number> {
+    const size = (await this.#line()).replace(/;.*/, '').trim();
+    if (!/^[0-9a-f]{1,13}$/i.test(size)) throw malformed(`invalid chunk length ${quoted(size)}`);
+    return Number.parseInt(size, 16);
+  }
+
+  async #headers(budget: { bytes: number }): Promise<ResponseHeaders> {
+    const headers = new ResponseHeaders();
+    let header = '';
+    for (let line = await this.#line(budget); line !== ''; line = await this.#line(budget)) {
+      if (!/^[ \t]/.test(line)) {
+        headers.add(header);
+        header = line;
+      } else if (header === '') {
+        throw malformed(`malformed MIME header initial line: ${quoted(line)}`);
+      } else if (header.length < returnedBytesMax) {
+        header += ` ${line.trim()}`;
+      }
+    }
+    headers.add(header);
+    return headers;
+  }
+
+  /** The next line without its line break. `budget` is the number of bytes that the whole head may still have. */
+  async #line(budget = { bytes: returnedBytesMax }): Promise<string> {
+    let line = '';
+    while (await this.#fill()) {
+      const end = this.#unread.indexOf('\n');
+      const part = this.#take(end === -1 ? Number.POSITIVE_INFINITY : end + 1);
+      budget.bytes -= part.length;
+      if (budget.bytes < 0)
+        throw malformed(`server response headers exceeded ${headBytesMax} bytes; aborted`);
+      line += part.toString('latin1', 0, Math.max(0, returnedBytesMax - line.length));
+      if (end !== -1) return line.replace(/\r?\n$/, '');
+    }
+    throw unexpectedEnd();
+  }
+
+  #take(bytesMax: number): Buffer {
+    const part = this.#unread.subarray(0, bytesMax);
+    this.#unread = this.#unread.subarray(part.length);
+    return part;
+  }
+
+  /** Makes sure that there are unread bytes. False when the connection has ended. */
+  async #fill(): Promise<boolean> {
+    while (this.#unread.length === 0) {
+      const next = await this.#source.next();
+      if (next.done) return false;
+      this.#unread = next.value;
+    }
+    return true;
+  }
+}
+
+function parseStatusLine(line: string) {
+  const [, protocol, rest] = /^([^ ]*) +(.*)$/s.exec(line) ?? [];
+  if (protocol === undefined || rest === undefined)
+    throw malformed(`malformed HTTP response ${quoted(line)}`);
+  const code = rest.split(' ', 1)[0]!;
+  if (!/^[+\d]\d\d$/.test(code)) throw malformed(`malformed HTTP status code ${quoted(code)}`);
+  const version = /^HTTP\/(\d+)\.(\d+)$/.exec(protocol);
+  if (version === null) throw malformed(`malformed HTTP version ${quoted(protocol)}`);
+  return {
+    status: Number(code),
+    statusText: rest.slice(code.length + 1),
+    version: Number(version[1]) + Number(version[2]) / 10,
+  };
+}
+
+/** Headers of one response. */
+class ResponseHeaders {
+  readonly #byName = new Map<string, string>();
+  #bytes = 0;
+  readonly #contentLengths = new Set<string>();
+  readonly #transferEncodings: string[] = [];
+
+  /** Adds a line `name: value`; '' is ignored. */
+  add(line: string): void {
+    if (line === '') return;
+    const colon = line.indexOf(':');
+    if (colon === -1) throw malformed(`malformed MIME header: missing colon: ${quoted(line)}`);
+    const name = line.slice(0, colon).trimEnd().toLowerCase();
+    const value = line.slice(colon + 1).trim();
+    if (name === 'content-length' && this.#contentLengths.size < 2) this.#contentLengths.add(value);
+    if (name === 'transfer-encoding' && this.#transferEncodings.length < 2)
+      this.#transferEncodings.push(value);
+    this.#bytes += line.length;
+    if (this.#bytes > returnedBytesMax) return;
+    const before = this.#byName.get(name);
+    // Go uses the first Location header.
+    if (name === 'location' && before !== undefined) return;
+    this.#byName.set(name, before === undefined ? value : `${before}, ${value}`);
+  }
+
+  joined(): Readonly<Record<string, string>> {
+    return Object.fromEntries(this.#byName);
+  }
+
+  /** RFC 9112, section 6.3, as Go implements it. */
+  bodyLength(version: number, method: string, status: number): Head['bodyLength'] {
+    const isChunked = version >= 1.1 && this.#isChunked();
+    const [length = '', other] = this.#contentLengths;
+    if (other !== undefined) {
+      const got = `${quoted(length)} ${quoted(other)}`;
+      throw malformed(`message cannot contain multiple Content-Length headers; got [${got}]`);
+    }
+    if (status === 101 || status === 204 || status === 304) return 0;
+    if (isChunked) return method === 'HEAD' ? 0 : 'chunked';
+    const bytes = Number(length);
+    if (length !== '' && !(/^\d+$/.test(length) && bytes < 2 ** 63)) {
+      throw malformed(`bad Content-Length ${quoted(length)}`);
+    }
+    if (method === 'HEAD') return 0;
+    return length === '' ? 'until close' : bytes;
+  }
+
+  #isChunked(): boolean {
+    const [encoding, other] = this.#transferEncodings;
+    if (other !== undefined) {
+      throw malformed(`too many transfer encodings: [${quoted(encoding!)} ${quoted(other)}]`);
+    }
+    if (encoding === undefined) return false;
+    if (encoding.toLowerCase() !== 'chunked')
+      throw malformed(`unsupported transfer encoding: ${quoted(encoding)}`);
+    const trailers = (this.#byName.get('trailer') ?? '').split(',').map((name) => name.trim().toLowerCase());
+    const forbidden = trailers.find((name) => /^(?:transfer-encoding|trailer|content-length)$/.test(name));
+    if (forbidden !== undefined) throw malformed(`bad trailer key ${quoted(forbidden)}`);
+    return true;
+  }
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(text.length > quotedLengthMax ? `${text.slice(0, quotedLengthMax)}…` : text);
+}
+
+function malformed(text: string): NetworkError {
+  return new NetworkError('MALFORMED_RESPONSE', text);
+}
+
+function unexpectedEnd(): NetworkError {
+  return new NetworkError('EOF', 'unexpected EOF');
+}

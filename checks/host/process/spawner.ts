@@ -1,0 +1,273 @@
+/**
+ * Runs programs, each in its own process group, and always returns. When the timeout has passed, the group gets SIGTERM and later
+ * SIGKILL. Processes that are left in the group when the program ends are killed. `checks/script/orphan-reaper.ts` finds processes
+ * that have left the group.
+ */
+import type { ChildProcess } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import os from 'node:os';
+import type { Readable } from 'node:stream';
+import type { ResultPromise } from 'execa';
+import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult, Timer } from '../../../proto/host.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
+import { afterRunning } from '../../../proto/running-time.ts';
+import { OutputBuffer } from '../../output-buffer.ts';
+
+/** Loaded for the first program, to save memory in agents without scripts. */
+const loadExeca = lazyImport(() => import('execa'));
+/** Time to read the rest of the output after the program has ended. */
+const drainMs = 200;
+/** After SIGKILL, only the kernel can keep a process alive. The spawner then stops waiting for it. */
+const killTimeoutMs = 5_000;
+/** Killed processes need a moment to disappear. */
+const disappearMsMax = 100;
+const disappearStepMs = 2;
+/** SIGKILL follows sooner when the agent stops. */
+const killAfterAbortMsMax = 1_000;
+/** Limit for reading output, so that a program that writes fast does not block the agent. */
+const windowMs = 16;
+const windowBytesMax = 1_048_576;
+
+const clock = hostClock({ keepAlive: true });
+
+export function hostSpawner(): Spawner {
+  return { run };
+}
+
+async function run(request: SpawnRequest): Promise<SpawnResult> {
+  // Loading it fails when there are no free file descriptors.
+  const execa = await Promise.resolve(loadExeca()).then(
+    (module) => module.execa,
+    (error: Error) => error,
+  );
+  if (execa instanceof Error) return notStarted(execa, 0);
+  const startedAtMs = performance.now();
+  const output = new OutputBuffer(request.outputBytesMax);
+  const [program, ...args] = withLimits(request.argv, request.limits);
+  const { child, error } = await start(() =>
+    execa(program!, args, {
+      ...(request.cwd === undefined ? {} : { cwd: request.cwd }),
+      ...(request.uid === undefined ? {} : { uid: request.uid }),
+      ...(request.gid === undefined ? {} : { gid: request.gid }),
+      env: request.env,
+      extendEnv: false,
+      ...(request.input === undefined ? { stdin: 'ignore' as const } : { input: request.input }),
+      detached: true,
+      cleanup: false,
+      buffer: false,
+      reject: false,
+    }),
+  );
+  if (child === null) return notStarted(error, performance.now() - startedAtMs);
+
+  const group = new ProcessGroup(child.pid);
+  if (request.nice !== undefined && request.nice !== 0) group.setPriority(request.nice);
+  const pipes = [child.stdout, child.stderr].map((stream) => new OutputPipe(stream, output));
+  const exited = new Promise<Exit>((resolve) => {
+    child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
+  });
+  const limit = limitTime(request, group);
+  const exit = await Promise.race([exited, limit.killFailed]);
+  limit.stop();
+  const durationMs = performance.now() - startedAtMs;
+  const leftInGroup = group.signal('SIGKILL');
+  const closed = await Promise.all(pipes.map((pipe) => pipe.close()));
+  if (leftInGroup) await group.disappear();
+  return {
+    ...exit,
+    timedOut: limit.timedOut(),
+    durationMs,
+    output: output.bytes(),
+    outputBytes: output.totalBytes,
+    leftProcesses: leftInGroup || closed.includes(false),
+  };
+}
+
+type Exit = Pick<SpawnResult, 'exitCode' | 'signal'>;
+type Child = ChildProcess & { readonly pid: number; readonly stdout: Readable; readonly stderr: Readable };
+/** The child is inside an object, because a process of execa is also a promise that resolves when it ends. */
+type Started =
+  | { readonly child: Child; readonly error: null }
+  | { readonly child: null; readonly error: Error };
+
+async function start(spawn: () => ResultPromise): Promise<Started> {
+  let spawnError: Error | undefined;
+  const onProcess = (message: unknown) => {
+    const { process } = message as { readonly process: ChildProcess };
+    process.on('error', (error) => {
+      spawnError ??= error;
+    });
+  };
+  // Without free file descriptors Node.js creates a process without streams. Execa then throws another error, and the real one is an
+  // event of that process, which is only available through this channel.
+  subscribe('child_process', onProcess);
+  let failed: Promise<{ readonly cause?: unknown }>;
+  try {
+    const child = spawn();
+    if (child.pid !== undefined) return { child: child as unknown as Child, error: null };
+    failed = child;
+  } catch (cause) {
+    failed = new Promise((resolve) => setImmediate(() => resolve({ cause })));
+  } finally {
+    unsubscribe('child_process', onProcess);
+  }
+  const { cause } = await failed;
+  return { child: null, error: spawnError ?? (cause as Error) };
+}
+
+/** A process group has the id of its first process and exists as long as any member. */
+class ProcessGroup {
+  readonly #id: number;
+
+  constructor(id: number) {
+    this.#id = id;
+  }
+
+  /** False when the group has no members. */
+  signal(signal: NodeJS.Signals | 0): boolean {
+    try {
+      return process.kill(-this.#id, signal);
+    } catch (error) {
+      // EPERM: the group exists, but belongs to another user.
+      return (error as NodeJS.ErrnoException).code === 'EPERM';
+    }
+  }
+
+  /** Waits until the killed members have disappeared, but not for zombies that are never reaped. */
+  async disappear(): Promise<void> {
+    for (let waitedMs = 0; waitedMs < disappearMsMax && this.signal(0); waitedMs += disappearStepMs) {
+      await new Promise((resolve) => setTimeout(resolve, disappearStepMs));
+    }
+  }
+
+  /** Without permission, the program runs with the priority of the agent. */
+  setPriority(nice: number): void {
+    try {
+      os.setPriority(this.#id, nice);
+    } catch {}
+  }
+}
+
+/** Reads stdout or stderr at a limited rate. */
+class OutputPipe {
+  readonly #stream: Readable;
+  readonly #ended: Promise<boolean>;
+  #windowStartMs = 0;
+  #windowBytes = 0;
+  #pause: NodeJS.Timeout | null = null;
+  #closing = false;
+
+  constructor(stream: Readable, output: OutputBuffer) {
+    this.#stream = stream;
+    this.#ended = new Promise((resolve) => {
+      for (const event of ['close', 'end', 'error']) stream.once(event, () => resolve(true));
+    });
+    stream.on('data', (chunk: Uint8Array) => {
+      output.push(chunk);
+      this.#limitRate(chunk.length);
+    });
+  }
+
+  #limitRate(bytes: number): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#windowStartMs >= windowMs) {
+      this.#windowStartMs = nowMs;
+      this.#windowBytes = 0;
+    }
+    this.#windowBytes += bytes;
+    if (this.#windowBytes < windowBytesMax || this.#pause !== null || this.#closing) return;
+    this.#stream.pause();
+    this.#pause = setTimeout(() => {
+      this.#pause = null;
+      this.#stream.resume();
+    }, windowMs);
+  }
+
+  /** Reads the rest. False when another process still has the pipe open. */
+  async close(): Promise<boolean> {
+    this.#closing = true;
+    if (this.#pause !== null) clearTimeout(this.#pause);
+    this.#stream.resume();
+    let timer: Timer | undefined;
+    const timeout = new Promise<boolean>((resolve) => {
+      timer = afterRunning(clock, drainMs, () => resolve(false));
+    });
+    const closed = await Promise.race([this.#ended, timeout]);
+    timer?.cancel();
+    this.#stream.destroy();
+    return closed;
+  }
+}
+
+interface TimeLimit {
+  /** Resolves when the process did not even end after SIGKILL. */
+  readonly killFailed: Promise<Exit>;
+  timedOut(): boolean;
+  stop(): void;
+}
+
+/** Sends SIGTERM after the timeout or when the request is aborted, and SIGKILL some time later. */
+function limitTime(request: SpawnRequest, group: ProcessGroup): TimeLimit {
+  let reason: 'timeout' | 'abort' | null = null;
+  let timer: Timer | undefined;
+  let onKillFailed: (exit: Exit) => void = () => {};
+  const killFailed = new Promise<Exit>((resolve) => {
+    onKillFailed = resolve;
+  });
+  const kill = () => {
+    group.signal('SIGKILL');
+    timer = afterRunning(clock, killTimeoutMs, () => onKillFailed({ exitCode: null, signal: 'SIGKILL' }));
+  };
+  const terminate = (why: 'timeout' | 'abort', killAfterMs: number) => {
+    if (reason !== null) return;
+    reason = why;
+    timer?.cancel();
+    group.signal('SIGTERM');
+    // A stopped process handles SIGTERM only after it continues.
+    group.signal('SIGCONT');
+    timer = afterRunning(clock, killAfterMs, kill);
+  };
+  const onAbort = () => terminate('abort', Math.min(request.killAfterMs, killAfterAbortMsMax));
+  timer = afterRunning(clock, request.timeoutMs, () => terminate('timeout', request.killAfterMs));
+  request.signal?.addEventListener('abort', onAbort, { once: true });
+  if (request.signal?.aborted) onAbort();
+  return {
+    killFailed,
+    timedOut: () => reason === 'timeout',
+    stop: () => {
+      timer?.cancel();
+      request.signal?.removeEventListener('abort', onAbort);
+    },
+  };
+}
+
+/** Node cannot set resource limits, so a shell sets them and then executes the program. */
+function withLimits(argv: readonly string[], limits: SpawnLimits | undefined): readonly string[] {
+  const commands = limits === undefined ? [] : ulimitCommands(limits);
+  return commands.length === 0
+    ? argv
+    : ['/bin/sh', '-c', `${commands.join(' && ')} && exec "$@"`, 'sh', ...argv];
+}
+
+/** `ulimit` counts memory in KiB and the size of files in blocks of 512 bytes. */
+function ulimitCommands({ memoryBytes, openFiles, fileBytes, cpuSeconds }: SpawnLimits): string[] {
+  const commands: string[] = [];
+  if (memoryBytes !== null) commands.push(`ulimit -v ${Math.ceil(memoryBytes / 1_024)}`);
+  if (openFiles !== null) commands.push(`ulimit -n ${openFiles}`);
+  if (fileBytes !== null) commands.push(`ulimit -f ${Math.ceil(fileBytes / 512)}`);
+  if (cpuSeconds !== null) commands.push(`ulimit -t ${cpuSeconds}`);
+  return commands;
+}
+
+function notStarted(error: NodeJS.ErrnoException, durationMs: number): SpawnResult {
+  return {
+    exitCode: null,
+    signal: null,
+    startError: error.code ?? error.message,
+    timedOut: false,
+    durationMs,
+    output: new Uint8Array(),
+    outputBytes: 0,
+  };
+}

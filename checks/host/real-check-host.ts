@@ -1,0 +1,51 @@
+/** What check types need from this host. The agent adds what they need from the agent: aliases and the leader's clock. */
+
+import { hostClock } from '../../proto/host-clock.ts';
+import { hostRandom } from '../../proto/host-random.ts';
+import { Sandbox, type SandboxOptions } from '../script/sandbox.ts';
+import type { CheckHost } from '../types/index.ts';
+import { hostLookup } from './dns/lookup.ts';
+import { hostResolver } from './dns/resolver.ts';
+import { hostFacts } from './host-facts.ts';
+import { hostDialer } from './network/dialer.ts';
+import { hostHttp } from './network/http.ts';
+import { hostHttp2 } from './network/http2.ts';
+import { hostControlGroup } from './process/cgroup.ts';
+import { hostProcesses } from './process/processes.ts';
+import { hostSpawner } from './process/spawner.ts';
+
+const dockerSocket = '/var/run/docker.sock';
+
+/** `owner` identifies this agent over restarts; `onUnmarkedOrphan` is described at `OrphanReaperOptions`. */
+export function realCheckHost(
+  owner: string,
+  onUnmarkedOrphan: NonNullable<SandboxOptions['onUnmarkedOrphan']> = () => {},
+): Omit<CheckHost, 'aliases' | 'leaderClock'> {
+  const clock = hostClock();
+  const processes = hostProcesses();
+  const facts = hostFacts(processes);
+  const lookup = hostLookup();
+  const sandbox = new Sandbox({
+    spawner: hostSpawner(),
+    facts,
+    processes,
+    group: hostControlGroup(owner),
+    clock,
+    random: hostRandom(),
+    owner,
+    environment: process.env,
+    uid: process.getuid?.() ?? 0,
+    isInit: process.pid === 1,
+    onUnmarkedOrphan,
+  });
+  return {
+    clock,
+    sandbox,
+    facts,
+    http: hostHttp(lookup),
+    http2: hostHttp2(lookup),
+    dialer: hostDialer(lookup),
+    resolver: hostResolver(),
+    dockerSocket,
+  };
+}

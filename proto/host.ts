@@ -1,0 +1,145 @@
+/**
+ * Interfaces to the operating system. The cores and everything that the simulator runs get these through
+ * their constructors: in production the real host (`agent/cli/daemon/real-host.ts`), in the simulator virtual time, a seeded
+ * network and a disk that loses unsynced writes.
+ */
+
+/** A pending timer. Cancelling it twice, or after it fired, has no effect. */
+export interface Timer {
+  cancel(): void;
+}
+
+/** `nowMs` is for measuring and timeouts, `wallMs` only for times that people read. */
+export interface Clock {
+  /** Monotonic time in milliseconds, with fractions. */
+  nowMs(): number;
+  /** Unix time in milliseconds. It may jump, so it must not decide about order or timeouts. */
+  wallMs(): number;
+  /** Runs the callback once, `delayMs` (>= 0) from now, never within this call. */
+  after(delayMs: number, run: () => void): Timer;
+}
+
+/** The only source of randomness, so that a seed reproduces a run. */
+export interface Random {
+  /** A float in [0, 1). */
+  unit(): number;
+  /** `length` random bytes (nonces, ids). */
+  bytes(length: number): Uint8Array;
+}
+
+/** Address of the other side of a datagram or stream. IPv6 addresses have no brackets (`::1`). */
+export interface Endpoint {
+  /** IP address as text, as `node:net` prints it. */
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Sends a datagram. Loss is not reported. */
+export type Send = (to: Endpoint, packet: Uint8Array) => void;
+
+/**
+ * A file system. Paths are absolute or relative to the process and use `/`. Expected failures reject with a
+ * Node.js error that has a `code` (`ENOSPC`, `EIO`, `EACCES` …).
+ */
+export interface Disk {
+  /** Opens a file for reading and writing. With `create`, a missing file is created. */
+  open(path: string, options?: OpenOptions): Promise<DiskFile>;
+  /** Sorted names of the entries of a folder; `[]` if the folder does not exist. */
+  list(folder: string): Promise<string[]>;
+  /** Content of a file, or `undefined` if it does not exist. */
+  readFile(path: string): Promise<Uint8Array | undefined>;
+  /** Creates the folder and its parents. No error if it exists. */
+  makeFolder(folder: string): Promise<void>;
+  /** Atomic within a file system; durable only after `syncFolder` of the parent. */
+  rename(from: string, to: string): Promise<void>;
+  /** Removes a file. No error if it does not exist. Durable only after `syncFolder` of the parent. */
+  remove(path: string): Promise<void>;
+  /** Makes creations, renames and removals in this folder durable. */
+  syncFolder(folder: string): Promise<void>;
+}
+
+export interface OpenOptions {
+  readonly create?: boolean;
+  /** With `create`: fails with EEXIST if the file exists. */
+  readonly exclusive?: boolean;
+  /** Permissions of a new file; default 0o644. */
+  readonly mode?: number;
+  /**
+   * Each `write` is durable when it resolves. Takes one device operation instead of two for `write` and
+   * `sync`.
+   */
+  readonly durable?: boolean;
+}
+
+/** An open file. Reads and writes take an explicit position. */
+export interface DiskFile {
+  /** Current size in bytes. */
+  size(): Promise<number>;
+  /** Reads up to `length` bytes from `position`; fewer only at the end of the file. */
+  read(position: number, length: number): Promise<Uint8Array>;
+  /**
+   * Writes all bytes or rejects. Durable after `sync`, or immediately if the file was opened as `durable`.
+   */
+  write(position: number, bytes: Uint8Array): Promise<void>;
+  /** Truncates or extends the file (with zeros) to `length` bytes. */
+  truncate(length: number): Promise<void>;
+  /** Extends the file with allocated zeros, so that later writes change no metadata. */
+  preallocate(length: number): Promise<void>;
+  /** fdatasync. A rejection is final: the kernel may have dropped the data (docs/raft.md, Durability). */
+  sync(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Result of a child process. If several things ended it, the first one is reported. */
+export interface SpawnResult {
+  /** Exit code; null if a signal ended the process or it did not start. */
+  readonly exitCode: number | null;
+  readonly signal: string | null;
+  /** Error code if the process could not be started (`ENOENT`, `EACCES` …). */
+  readonly startError?: string;
+  readonly timedOut: boolean;
+  /** Run time in milliseconds. */
+  readonly durationMs: number;
+  /** stdout and stderr in order of arrival, truncated to the limit of the request. */
+  readonly output: Uint8Array;
+  /**
+   * Total number of bytes that the process wrote; larger than `output.length` if the output was truncated.
+   */
+  readonly outputBytes: number;
+  /** A child of the process was still running when it ended, or kept its output open. */
+  readonly leftProcesses?: boolean;
+}
+
+/** Resource limits of a process and its children; null: no limit. */
+export interface SpawnLimits {
+  /** Address space, in bytes. */
+  readonly memoryBytes: number | null;
+  readonly openFiles: number | null;
+  /** Maximum size of a file that it writes, in bytes. */
+  readonly fileBytes: number | null;
+  readonly cpuSeconds: number | null;
+}
+
+export interface SpawnRequest {
+  readonly argv: readonly string[];
+  readonly cwd?: string;
+  readonly env: Readonly<Record<string, string>>;
+  /** Text for standard input; default: none. */
+  readonly input?: string;
+  readonly timeoutMs: number;
+  /** Time between TERM and KILL, in milliseconds. */
+  readonly killAfterMs: number;
+  /** Maximum output to keep, in bytes. The start and the end are kept. */
+  readonly outputBytesMax: number;
+  readonly uid?: number;
+  readonly gid?: number;
+  readonly nice?: number;
+  readonly limits?: SpawnLimits;
+  /** Aborting ends the process like a timeout. */
+  readonly signal?: AbortSignal;
+}
+
+/** Runs a program in its own process group. The promise always resolves, whatever the program does. */
+export interface Spawner {
+  run(request: SpawnRequest): Promise<SpawnResult>;
+}

@@ -1,0 +1,49 @@
+/**
+ * The interface between RPC and the network: an ordered byte stream in both directions. Production uses TCP or TLS (`tcp.ts`,
+ * `tls.ts`); tests and the simulator use memory.
+ */
+import type { Endpoint } from '../host.ts';
+import type { HandshakeError } from './handshake/handshake-error.ts';
+
+export interface ByteStreamEvents {
+  onData(chunk: Uint8Array): void;
+  /** The buffered bytes were sent; more can be written. */
+  onDrain(): void;
+  /** Called exactly once. `error` is undefined when the other side closed the stream normally. */
+  onClose(error?: Error): void;
+}
+
+export interface ByteStream {
+  readonly remote: Endpoint;
+  /** Written bytes that were not passed to the kernel yet. */
+  readonly bufferedBytes: number;
+  /** Starts the delivery of events. A later call replaces the receiver. */
+  receive(events: ByteStreamEvents): void;
+  /** Never blocks. Does nothing after the stream was closed. */
+  write(bytes: Uint8Array): void;
+  /** Closes the stream after the written bytes were sent. */
+  end(): void;
+  /** Closes the stream at once; unsent bytes are lost. */
+  destroy(): void;
+}
+
+export interface StreamServer {
+  /** The actual address, also when port 0 was requested. */
+  readonly address: Endpoint;
+  /** Stops accepting. Accepted streams stay open. */
+  close(): Promise<void>;
+}
+
+/** Called for connections that failed before they became a stream. */
+export type OnRejected = (remote: Endpoint, error: HandshakeError) => void;
+
+export interface StreamNetwork {
+  /** Rejects with CONNECTION_LOST when the connection fails; `signal` cancels it. */
+  dial(to: Endpoint, signal?: AbortSignal): Promise<ByteStream>;
+  /** Rejects with a Node.js error (`EADDRINUSE`, `EADDRNOTAVAIL` …). */
+  listen(
+    at: Endpoint,
+    onStream: (stream: ByteStream) => void,
+    onRejected?: OnRejected,
+  ): Promise<StreamServer>;
+}

@@ -1,0 +1,381 @@
+/**
+ * An RPC connection after its handshake: calls, messages and streams in both directions over one byte stream.
+ *
+ *     caller               callee
+ *     call         ─▶                one answer or failure is returned
+ *     message ─▶                nothing is returned
+ *     open         ─▶                items are returned while there is credit, then end or failure
+ *     credit       ─▶                more items may be sent
+ *     cancel       ─▶                the caller does not need the rest
+ *
+ * Both sides can also send `ping`, which the other side answers with `pong`, `cluster` with a new cluster id, and `closing`, after which
+ * the connection accepts no new calls.
+ *
+ * `dispatcher.ts` handles the calls of the other side.
+ */
+import { decode, encode } from '../codec.ts';
+import { ExpectedError } from '../errors.ts';
+import type { Clock, Endpoint } from '../host.ts';
+import type {
+  CallMethod,
+  CallOptions,
+  MessageMethod,
+  Rpc,
+  RpcCalls,
+  RpcMessages,
+  RpcPeer,
+  RpcStreams,
+  StreamMethod,
+} from '../rpc.ts';
+import type { ByteStream } from './byte-stream.ts';
+import { Dispatcher, type Handlers } from './dispatcher.ts';
+import { decodeError } from './error-codec.ts';
+import { ReceiveWindow, windowBytes } from './flow-control.ts';
+import { encodeFrame, type Frame, type FrameKind, type FrameReader, frameBytesMax } from './frames.ts';
+import {
+  foreignCluster,
+  type HandshakeResult,
+  isShortText,
+  type Side,
+  sameCluster,
+} from './handshake/handshake.ts';
+import { decodeObject, HandshakeError, toHandshakeError } from './handshake/handshake-error.ts';
+import { Keepalive } from './keepalive.ts';
+import { PendingCalls } from './pending-calls.ts';
+import { WriteBuffer } from './write-buffer.ts';
+
+export interface ConnectionHost {
+  readonly clock: Clock;
+  readonly handlers: Handlers;
+  /** Runs a function after the current event was handled: `process.nextTick`, or `queueMicrotask` in virtual time. */
+  readonly defer: (run: () => void) => void;
+  /** Called when a handler throws an error that is not an `ExpectedError`. */
+  readonly onBug: (error: unknown, method: string) => void;
+  /** Secret of the token for calls without one. Servers have none: they trust each other. */
+  readonly ownToken?: () => string | undefined;
+  /** See `HandshakeHost`. */
+  readonly seenNonces: Set<string>;
+}
+
+export class RpcConnection implements Rpc {
+  readonly remote: Endpoint;
+  /** See `HandshakeHost.instance`. */
+  readonly peerInstance: string;
+  /** Whether this side dialed. */
+  readonly dialed: boolean;
+  /** Negotiated protocol version. */
+  readonly protocol: number;
+  /** Resolves when the connection is closed, with the reason; undefined after a normal close. */
+  readonly closed: Promise<HandshakeError | ExpectedError | undefined>;
+
+  readonly #host: ConnectionHost;
+  readonly #stream: ByteStream;
+  readonly #reader: FrameReader;
+  readonly #writeBuffer: WriteBuffer;
+  readonly #dispatcher: Dispatcher;
+  readonly #calls: PendingCalls;
+  readonly #keepalive: Keepalive;
+  readonly #streams = new Map<number, ReceiveWindow>();
+  #peer: RpcPeer;
+  #resolveClosed: (reason: HandshakeError | ExpectedError | undefined) => void = () => {};
+  #open = true;
+  #closing: 'no' | 'peer' | 'local' = 'no';
+  #onUnusable: () => void = () => {};
+  #lastId = 0;
+
+  constructor(stream: ByteStream, side: Side, result: HandshakeResult, host: ConnectionHost) {
+    this.remote = stream.remote;
+    this.peerInstance = result.instance;
+    this.protocol = result.protocol;
+    this.dialed = side === 'caller';
+    this.#peer = result.peer;
+    this.#host = host;
+    this.#stream = stream;
+    this.#reader = result.reader;
+    this.#reader.bytesMax = frameBytesMax;
+    this.#calls = new PendingCalls(host.clock);
+    this.closed = new Promise((resolve) => {
+      this.#resolveClosed = resolve;
+    });
+    this.#writeBuffer = new WriteBuffer(stream, host.defer, () => {
+      this.#fail(new HandshakeError('slow_reader', 'CONNECTION_LOST', 'the other side reads too slowly'));
+    });
+    this.#dispatcher = new Dispatcher(host, this.#writeBuffer, () => this.#peer);
+    this.#keepalive = new Keepalive(
+      host.clock,
+      () => this.#send('ping', 0),
+      () =>
+        this.#fail(new HandshakeError('timeout', 'CONNECTION_LOST', 'the other side does not answer pings')),
+    );
+    stream.receive({
+      onData: (chunk) => this.#receive(chunk),
+      onDrain: () => this.#writeBuffer.onDrain(),
+      onClose: (error) => this.#onClose(error),
+    });
+    // The reader may already have frames that followed the handshake.
+    queueMicrotask(() => this.#drain());
+  }
+
+  get peer(): RpcPeer {
+    return this.#peer;
+  }
+
+  /** False when the connection is closed or closing; new calls are then rejected. */
+  get usable(): boolean {
+    return this.#open && this.#closing === 'no';
+  }
+
+  /**
+   * Bytes that were not passed to the kernel yet. Senders of Raft messages check this, so that the buffer
+   * does not grow.
+   */
+  get waitingBytes(): number {
+    return this.#writeBuffer.waitingBytes;
+  }
+
+  /** Called once, when the connection can no longer be used for new calls. */
+  onUnusable(run: () => void): void {
+    this.#onUnusable = run;
+  }
+
+  call<M extends CallMethod>(
+    method: M,
+    params: RpcCalls[M]['params'],
+    options?: CallOptions,
+  ): Promise<RpcCalls[M]['answer']> {
+    if (!this.usable) return Promise.reject(this.#closedError());
+    const id = this.#nextId();
+    const answer = this.#calls.wait(id, method, options, () => this.#send('cancel', id));
+    try {
+      this.#send('call', id, this.#request(method, params, 0, options?.token));
+    } catch (error) {
+      this.#calls.settle(id)?.reject(error);
+    }
+    return answer as Promise<RpcCalls[M]['answer']>;
+  }
+
+  /**
+   * Whether the connected process received this nonce in a handshake that is still running. A copy of its virtual machine has
+   * the same memory but not the same connections. Rejects as `call`.
+   */
+  async hasSeen(nonce: string, signal: AbortSignal): Promise<boolean> {
+    if (!this.usable) throw this.#closedError();
+    const id = this.#nextId();
+    const answer = this.#calls.wait(id, 'a ping', { signal }, () => {});
+    this.#send('ping', id, encode(nonce));
+    return (await answer) === true;
+  }
+
+  async *stream<M extends StreamMethod>(
+    method: M,
+    params: RpcStreams[M]['params'],
+    options?: Pick<CallOptions, 'signal' | 'token'>,
+  ): AsyncGenerator<RpcStreams[M]['item'], void, undefined> {
+    if (options?.signal?.aborted) return;
+    if (!this.usable) throw this.#closedError();
+    const id = this.#nextId();
+    const window = new ReceiveWindow((bytes) => this.#send('credit', id, encode(bytes)));
+    const onAbort = () => window.end(null);
+    this.#streams.set(id, window);
+    options?.signal?.addEventListener('abort', onAbort, { once: true });
+    try {
+      this.#send('open', id, this.#request(method, params, windowBytes, options?.token));
+      for (;;) {
+        const item = await window.take();
+        if (item === undefined || options?.signal?.aborted) return;
+        yield item.value as RpcStreams[M]['item'];
+      }
+    } finally {
+      options?.signal?.removeEventListener('abort', onAbort);
+      // The other side has not ended the stream: tell it to stop.
+      if (this.#streams.delete(id)) this.#send('cancel', id);
+    }
+  }
+
+  send<M extends MessageMethod>(method: M, params: RpcMessages[M]): void {
+    if (this.usable) this.#send('message', 0, this.#request(method, params, 0));
+  }
+
+  /** Sends a cluster id that was unknown during the handshake; the other side checks it. */
+  announceCluster(clusterId: string): void {
+    this.#send('cluster', 0, encode({ clusterId }));
+  }
+
+  /**
+   * Closes the connection after pending calls have ended, at most after `drainMs`. Streams that the other side reads end with
+   * STOPPING at once, so that their readers connect to another server.
+   */
+  async close(drainMs = 0): Promise<void> {
+    if (this.#open && this.#closing !== 'local') {
+      this.#send('closing', 0);
+      this.#startClosing('local');
+      this.#dispatcher.stopStreams();
+      const timer = this.#host.clock.after(drainMs, () => this.#end());
+      this.#endWhenIdle();
+      void this.closed.then(() => timer.cancel());
+    }
+    await this.closed;
+  }
+
+  /** The token is the last part, so that older servers ignore it. */
+  #request(method: string, params: unknown, credit: number, given?: string): Uint8Array {
+    const token = given ?? this.#host.ownToken?.();
+    if (token !== undefined) return encode([method, params, credit, token]);
+    return encode(credit === 0 ? [method, params] : [method, params, credit]);
+  }
+
+  #nextId(): number {
+    this.#lastId = this.#lastId === 0xffff_ffff ? 1 : this.#lastId + 1;
+    return this.#lastId;
+  }
+
+  #send(kind: FrameKind, id: number, body?: Uint8Array): void {
+    this.#writeBuffer.send(encodeFrame(kind, id, body));
+  }
+
+  #receive(chunk: Uint8Array): void {
+    this.#reader.push(chunk);
+    this.#drain();
+  }
+
+  #drain(): void {
+    this.#keepalive.received();
+    try {
+      for (let frame = this.#nextFrame(); frame !== undefined; frame = this.#nextFrame())
+        this.#dispatch(frame);
+    } catch (error) {
+      this.#fail(toHandshakeError(error));
+    }
+    if (this.#closing !== 'no') this.#endWhenIdle();
+  }
+
+  #nextFrame(): Frame | undefined {
+    return this.#open ? this.#reader.next() : undefined;
+  }
+
+  #dispatch(frame: Frame): void {
+    const { kind, id, body } = frame;
+    switch (kind) {
+      case 'answer':
+        this.#calls.settle(id)?.resolve(decode(body));
+        return;
+      case 'failure': {
+        const failure = decodeError(body);
+        this.#calls.settle(id)?.reject(failure);
+        this.#endStream(id, failure);
+        return;
+      }
+      case 'item':
+        this.#streams.get(id)?.push(decode(body), body.length);
+        return;
+      case 'end':
+        this.#endStream(id, null);
+        return;
+      case 'call':
+      case 'message':
+      case 'open':
+      case 'credit':
+      case 'cancel':
+        this.#dispatcher.receive(frame, () => this.#endWhenIdle());
+        return;
+      case 'ping':
+        this.#send(
+          'pong',
+          id,
+          id === 0 ? undefined : encode(this.#host.seenNonces.has(String(decode(body)))),
+        );
+        return;
+      case 'pong':
+        if (id !== 0) this.#calls.settle(id)?.resolve(decode(body));
+        return;
+      case 'cluster':
+        this.#updateCluster(decodeObject(body).clusterId);
+        return;
+      case 'closing':
+        this.#startClosing('peer');
+        return;
+      case 'hello':
+      case 'proof':
+      case 'rejection':
+        throw new HandshakeError('invalid', 'PROTOCOL', `unexpected ${kind} frame after the handshake`);
+    }
+  }
+
+  #endStream(id: number, reason: Error | null): void {
+    const window = this.#streams.get(id);
+    this.#streams.delete(id);
+    window?.end(reason);
+  }
+
+  #updateCluster(theirs: unknown): void {
+    if (!isShortText(theirs))
+      throw new HandshakeError('invalid', 'PROTOCOL', 'invalid cluster id: expected a string');
+    if (!sameCluster(this.#peer.clusterId, theirs)) throw foreignCluster(this.#peer.clusterId, theirs);
+    this.#peer = { ...this.#peer, clusterId: theirs };
+  }
+
+  #startClosing(by: 'peer' | 'local'): void {
+    const first = this.#closing === 'no';
+    // When both sides close at the same time, both end the stream.
+    if (this.#closing !== 'local') this.#closing = by;
+    if (first) this.#onUnusable();
+  }
+
+  /** Only the side that began to close ends the stream, so that no answer is lost. */
+  #endWhenIdle(): void {
+    if (this.#closing === 'local' && this.#calls.size === 0 && this.#dispatcher.idle) this.#end();
+  }
+
+  #end(): void {
+    if (!this.#open) return;
+    this.#writeBuffer.flush();
+    this.#stream.end();
+    this.#finish(undefined);
+  }
+
+  #fail(reason: HandshakeError): void {
+    if (!this.#open) return;
+    this.#stream.destroy();
+    this.#finish(reason);
+  }
+
+  #onClose(error: Error | undefined): void {
+    if (!this.#open) return;
+    const partial = this.#reader.pendingBytes;
+    if (partial > 0) {
+      this.#finish(
+        new HandshakeError(
+          'incomplete',
+          'CONNECTION_LOST',
+          `the connection ended in the middle of a frame (${partial} bytes received)`,
+        ),
+      );
+    } else if (this.#closing !== 'no') {
+      this.#finish(undefined);
+    } else {
+      this.#finish(
+        new ExpectedError(
+          'CONNECTION_LOST',
+          `rpc error: ${error?.message ?? 'the other side closed the connection'}`,
+        ),
+      );
+    }
+  }
+
+  #finish(reason: HandshakeError | ExpectedError | undefined): void {
+    const lost = reason ?? new ExpectedError('CONNECTION_LOST');
+    const first = this.#closing === 'no';
+    this.#open = false;
+    this.#keepalive.stop();
+    this.#writeBuffer.close();
+    this.#dispatcher.stop();
+    this.#calls.rejectAll(lost);
+    for (const id of [...this.#streams.keys()]) this.#endStream(id, lost);
+    this.#resolveClosed(reason);
+    if (first) this.#onUnusable();
+  }
+
+  #closedError(): ExpectedError {
+    return new ExpectedError('CONNECTION_LOST', 'rpc error: the connection is closed');
+  }
+}

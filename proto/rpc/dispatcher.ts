@@ -1,0 +1,204 @@
+/**
+ * Runs the handlers for calls, messages and streams of the other side and sends the results. The number of running
+ * handlers is limited; further requests are rejected with BUSY.
+ */
+import { decode, encode } from '../codec.ts';
+import { ExpectedError, isExpected } from '../errors.ts';
+import type { RpcHandlers, RpcPeer } from '../rpc.ts';
+import { encodeError } from './error-codec.ts';
+import { SendWindow } from './flow-control.ts';
+import { encodeFrame, type Frame } from './frames.ts';
+import { HandshakeError } from './handshake/handshake-error.ts';
+import type { WriteBuffer } from './write-buffer.ts';
+
+/** Maximum number of running calls per connection. */
+export const callsServedMax = 4096;
+/** Maximum number of streams per connection; one agent can have ten thousand subscribers. */
+export const streamsServedMax = 16_384;
+
+/** Handlers of this side. Calls of other methods are rejected. */
+export interface Handlers {
+  readonly calls?: Partial<RpcHandlers['calls']>;
+  readonly messages?: Partial<RpcHandlers['messages']>;
+  readonly streams?: Partial<RpcHandlers['streams']>;
+}
+
+type Call = (params: unknown, peer: RpcPeer) => Promise<unknown>;
+type Message = (params: unknown, peer: RpcPeer) => void;
+type Stream = (params: unknown, peer: RpcPeer, signal: AbortSignal) => AsyncIterable<unknown>;
+
+interface RunningStream {
+  readonly window: SendWindow;
+  readonly abort: AbortController;
+}
+
+export interface DispatcherHost {
+  readonly handlers: Handlers;
+  readonly onBug: (error: unknown, method: string) => void;
+}
+
+export class Dispatcher {
+  readonly #host: DispatcherHost;
+  readonly #writeBuffer: WriteBuffer;
+  readonly #peer: () => RpcPeer;
+  readonly #streams = new Map<number, RunningStream>();
+  /** Running calls. A cancelled one continues, but its answer is not sent. */
+  readonly #calls = new Set<number>();
+  #stopped = false;
+
+  constructor(host: DispatcherHost, writeBuffer: WriteBuffer, peer: () => RpcPeer) {
+    this.#host = host;
+    this.#writeBuffer = writeBuffer;
+    this.#peer = peer;
+  }
+
+  /** Whether no call or stream of the other side is running. */
+  get idle(): boolean {
+    return this.#calls.size === 0 && this.#streams.size === 0;
+  }
+
+  /** Throws a `HandshakeError` for an invalid frame. `onIdle` is called whenever a call or stream has ended. */
+  receive(frame: Frame, onIdle: () => void): void {
+    const { kind, id, body } = frame;
+    switch (kind) {
+      case 'call':
+        void this.#answer(id, decodeRequest(frame)).then(onIdle);
+        return;
+      case 'message':
+        this.#receiveMessage(decodeRequest(frame));
+        return;
+      case 'open':
+        void this.#stream(id, decodeRequest(frame)).then(onIdle);
+        return;
+      case 'credit':
+        this.#streams.get(id)?.window.grant(decodeCredit(decode(body)));
+        return;
+      default:
+        this.#calls.delete(id);
+        this.#stopStream(id);
+    }
+  }
+
+  /** Ends every stream with STOPPING. */
+  stopStreams(): void {
+    for (const id of [...this.#streams.keys()]) {
+      this.#fail(id, new ExpectedError('STOPPING'));
+      this.#stopStream(id);
+    }
+  }
+
+  /** The connection is gone. */
+  stop(): void {
+    this.#stopped = true;
+    this.#calls.clear();
+    for (const id of [...this.#streams.keys()]) this.#stopStream(id);
+  }
+
+  async #answer(id: number, { method, params, token }: Request): Promise<void> {
+    if (this.#calls.size >= callsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
+    this.#calls.add(id);
+    try {
+      const answer = encode(await this.#handler<Call>('calls', method)(params, this.#peerWith(token)));
+      if (this.#calls.has(id)) this.#writeBuffer.send(encodeFrame('answer', id, answer));
+    } catch (error) {
+      this.#report(error, method);
+      if (this.#calls.has(id)) this.#fail(id, error);
+    } finally {
+      this.#calls.delete(id);
+    }
+  }
+
+  #receiveMessage({ method, params, token }: Request): void {
+    try {
+      this.#handler<Message>('messages', method)(params, this.#peerWith(token));
+    } catch (error) {
+      this.#report(error, method);
+    }
+  }
+
+  async #stream(id: number, { method, params, credit, token }: Request): Promise<void> {
+    if (this.#streams.size >= streamsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
+    const stream = { window: new SendWindow(credit), abort: new AbortController() };
+    this.#streams.set(id, stream);
+    try {
+      const items = this.#handler<Stream>('streams', method)(
+        params,
+        this.#peerWith(token),
+        stream.abort.signal,
+      );
+      for await (const item of items) {
+        if (stream.abort.signal.aborted) return;
+        const body = encode(item);
+        stream.window.spend(body.length);
+        this.#writeBuffer.send(encodeFrame('item', id, body));
+        await this.#writeBuffer.drained();
+        if (!(await stream.window.open())) return;
+      }
+      if (this.#streams.get(id) === stream) this.#writeBuffer.send(encodeFrame('end', id));
+    } catch (error) {
+      this.#report(error, method);
+      if (this.#streams.get(id) === stream) this.#fail(id, error);
+    } finally {
+      if (this.#streams.get(id) === stream) this.#streams.delete(id);
+    }
+  }
+
+  #peerWith(token: string | undefined): RpcPeer {
+    return token === undefined ? this.#peer() : { ...this.#peer(), token };
+  }
+
+  #handler<H>(group: keyof Handlers, method: string): H {
+    const handlers: Record<string, unknown> = this.#host.handlers[group] ?? {};
+    if (!Object.hasOwn(handlers, method)) {
+      throw new ExpectedError(
+        'PROTOCOL',
+        `RPC method ${method} is not supported: the agent that received the call may be older`,
+      );
+    }
+    return handlers[method] as H;
+  }
+
+  #stopStream(id: number): void {
+    const stream = this.#streams.get(id);
+    this.#streams.delete(id);
+    stream?.window.close();
+    stream?.abort.abort();
+  }
+
+  #fail(id: number, error: unknown): void {
+    this.#writeBuffer.send(encodeFrame('failure', id, encodeError(error)));
+  }
+
+  #report(error: unknown, method: string): void {
+    if (!isExpected(error) && !this.#stopped) this.#host.onBug(error, method);
+  }
+}
+
+interface Request {
+  readonly method: string;
+  readonly params: unknown;
+  readonly token: string | undefined;
+  /** Credit of a stream in bytes; 0 for calls and messages. */
+  readonly credit: number;
+}
+
+function decodeRequest(frame: Frame): Request {
+  const body = decode(frame.body);
+  if (!Array.isArray(body) || typeof body[0] !== 'string') {
+    throw new HandshakeError('invalid', 'PROTOCOL', `${frame.kind} frame without a method name`);
+  }
+  const [method, params, credit, token] = body as [string, ...unknown[]];
+  return {
+    method,
+    params,
+    token: typeof token === 'string' ? token : undefined,
+    credit: frame.kind === 'open' ? decodeCredit(credit) : 0,
+  };
+}
+
+function decodeCredit(value: unknown): number {
+  if (!Number.isSafeInteger(value) || (value as number) < 0) {
+    throw new HandshakeError('invalid', 'PROTOCOL', 'invalid credit: expected a number of bytes');
+  }
+  return value as number;
+}

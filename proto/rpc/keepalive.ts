@@ -1,0 +1,48 @@
+/**
+ * Detects a dead connection: pings the other side after a silence and gives up after three unanswered pings. It counts pings
+ * instead of measuring time, so that a pause of this process does not close healthy connections.
+ */
+import type { Clock, Timer } from '../host.ts';
+
+/** Silence after which a ping is sent. */
+export const keepaliveMs = 5_000;
+export const missedPingsMax = 3;
+
+export class Keepalive {
+  readonly #clock: Clock;
+  readonly #ping: () => void;
+  readonly #onSilent: () => void;
+  #heard = true;
+  #missed = 0;
+  #timer: Timer;
+
+  constructor(clock: Clock, ping: () => void, onSilent: () => void) {
+    this.#clock = clock;
+    this.#ping = ping;
+    this.#onSilent = onSilent;
+    this.#timer = this.#again();
+  }
+
+  received(): void {
+    this.#heard = true;
+  }
+
+  stop(): void {
+    this.#timer.cancel();
+  }
+
+  #again(): Timer {
+    return this.#clock.after(keepaliveMs, () => this.#look());
+  }
+
+  #look(): void {
+    if (!this.#heard && this.#missed === missedPingsMax) {
+      this.#onSilent();
+      return;
+    }
+    if (!this.#heard) this.#ping();
+    this.#missed = this.#heard ? 0 : this.#missed + 1;
+    this.#heard = false;
+    this.#timer = this.#again();
+  }
+}

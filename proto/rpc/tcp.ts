@@ -1,0 +1,110 @@
+/** Byte streams over TCP. No other RPC file opens sockets. */
+import net from 'node:net';
+import { ExpectedError } from '../errors.ts';
+import type { Endpoint } from '../host.ts';
+import { openFilesMax } from '../open-files.ts';
+import type { ByteStream, ByteStreamEvents, StreamNetwork, StreamServer } from './byte-stream.ts';
+
+/** Time for the other side to close after this side did. */
+const lingerMs = 1_000;
+
+export const tcp: StreamNetwork = {
+  async dial(to, signal) {
+    return new SocketStream(await dialTcp(to, signal));
+  },
+  listen(at, onStream) {
+    return listenTcp(at, (socket) => onStream(new SocketStream(socket)));
+  },
+};
+
+/** Rejects with CONNECTION_LOST and the system's message. */
+export function dialTcp(to: Endpoint, signal?: AbortSignal): Promise<net.Socket> {
+  return new Promise((resolve, reject) => {
+    const socket = net.connect({ host: to.host, port: to.port, noDelay: true });
+    const giveUp = () => socket.destroy(new Error('cancelled'));
+    const onFailure = (error: Error) => {
+      signal?.removeEventListener('abort', giveUp);
+      const message = `rpc error: dial tcp ${to.host}:${to.port}: ${error.message}`;
+      reject(new ExpectedError('CONNECTION_LOST', message, { cause: error }));
+    };
+    socket.once('error', onFailure);
+    socket.once('connect', () => {
+      socket.off('error', onFailure);
+      signal?.removeEventListener('abort', giveUp);
+      resolve(socket);
+    });
+    if (signal?.aborted) giveUp();
+    else signal?.addEventListener('abort', giveUp, { once: true });
+  });
+}
+
+/** The HTTP API, checks and files also need file descriptors. */
+const connectionsMax = Math.floor(openFilesMax() * 0.4);
+
+export function listenTcp(at: Endpoint, onSocket: (socket: net.Socket) => void): Promise<StreamServer> {
+  return new Promise((resolve, reject) => {
+    const server = net.createServer({ noDelay: true }, onSocket);
+    server.maxConnections = connectionsMax;
+    server.once('error', reject);
+    server.listen({ host: at.host, port: at.port }, () => {
+      server.off('error', reject);
+      // A failed accept needs no action: the caller retries.
+      server.on('error', () => {});
+      const { address, port } = server.address() as net.AddressInfo;
+      resolve({
+        address: { host: address, port },
+        // Resolves when all accepted sockets are closed. Their owner closes them.
+        close: () => new Promise((closed) => server.close(() => closed())),
+      });
+    });
+  });
+}
+
+/** A connected socket as a byte stream. A close before `receive` is reported afterwards. */
+export class SocketStream implements ByteStream {
+  readonly remote: Endpoint;
+  readonly #socket: net.Socket;
+  #events: ByteStreamEvents | undefined;
+  #closed: { readonly error: Error | undefined } | undefined;
+  #error: Error | undefined;
+
+  constructor(socket: net.Socket) {
+    this.#socket = socket;
+    this.remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+    socket.pause();
+    socket.on('data', (chunk: Buffer) => this.#events?.onData(chunk));
+    socket.on('drain', () => this.#events?.onDrain());
+    socket.on('error', (error) => {
+      this.#error = error;
+    });
+    socket.on('close', () => {
+      this.#closed = { error: this.#error };
+      this.#events?.onClose(this.#error);
+    });
+  }
+
+  get bufferedBytes(): number {
+    return this.#socket.writableLength;
+  }
+
+  receive(events: ByteStreamEvents): void {
+    this.#events = events;
+    this.#socket.resume();
+    const closed = this.#closed;
+    if (closed !== undefined) queueMicrotask(() => events.onClose(closed.error));
+  }
+
+  write(bytes: Uint8Array): void {
+    if (this.#socket.writable) this.#socket.write(bytes);
+  }
+
+  end(): void {
+    this.#socket.end();
+    const timer = setTimeout(() => this.#socket.destroy(), lingerMs);
+    this.#socket.once('close', () => clearTimeout(timer));
+  }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * RPC over TLS with certificates on both sides. It is another `StreamNetwork`, so the RPC code above does not change. The first
+ * byte distinguishes TLS from plain RPC. While `verifyIncoming` is off both are accepted, so that a cluster can be moved to TLS
+ * one agent at a time. Certificates are read for each connection: a reload affects new connections and closes none.
+ */
+import type net from 'node:net';
+import tls from 'node:tls';
+import { ExpectedError } from '../errors.ts';
+import type { Endpoint } from '../host.ts';
+import type { ByteStream, OnRejected, StreamNetwork } from './byte-stream.ts';
+import { HandshakeError } from './handshake/handshake-error.ts';
+import { dialTcp, listenTcp, SocketStream } from './tcp.ts';
+
+/** First byte of a TLS handshake; plain RPC starts with `R`. */
+const tlsHandshakeByte = 0x16;
+/** Timeout for the first byte and for the TLS handshake. */
+const handshakeTimeoutMs = 5_000;
+
+/** Certificates as PEM and the rules for them; a new object after each reload. */
+export interface TlsMaterial {
+  readonly ca: string;
+  /** Our certificate; '' when an agent has none because the servers do not verify it. */
+  readonly cert: string;
+  readonly key: string;
+  /** Require a certificate of our CA from callers, and reject plain RPC. */
+  readonly verifyIncoming: boolean;
+  /** Connect with TLS and verify the server's certificate. */
+  readonly verifyOutgoing: boolean;
+  /** Require one of `serverNames` in the server's certificate, so that a client agent cannot pose as a server. */
+  readonly verifyServerHostname: boolean;
+  /** See `serverNameOf`; at least one. */
+  readonly serverNames: readonly string[];
+  readonly minVersion: tls.SecureVersion;
+  /** '' for the default of Node.js. */
+  readonly ciphers: string;
+}
+
+/** The name in a server's certificate. Certificates made for Consul end with its domain. */
+export function serverNameOf(datacenter: string, domain = 'rollcall'): string {
+  return `server.${datacenter}.${domain}`;
+}
+
+/** As `tls.checkServerIdentity`, but for several names of which one must match. */
+function checkServerNames(names: readonly string[], certificate: tls.PeerCertificate): Error | undefined {
+  const wrong = names.map((name) => tls.checkServerIdentity(name, certificate));
+  return wrong.includes(undefined) ? undefined : wrong[0];
+}
+
+function versionsOf({ minVersion, ciphers }: TlsMaterial): tls.SecureContextOptions {
+  return { minVersion, ...(ciphers === '' ? {} : { ciphers }) };
+}
+
+/** `material` returns null for plain TCP in both directions. */
+export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
+  return {
+    async dial(to, signal) {
+      const rules = material();
+      const socket = await dialTcp(to, signal);
+      if (rules === null || !rules.verifyOutgoing) return new SocketStream(socket);
+      return new SocketStream(await secure(socket, to, rules, signal));
+    },
+    listen(at, onStream, onRejected = () => {}) {
+      const listener = new TlsListener(onStream, onRejected);
+      return listenTcp(at, (socket) => {
+        const rules = material();
+        if (rules === null) onStream(new SocketStream(socket));
+        else listener.accept(socket, rules);
+      });
+    },
+  };
+}
+
+function secure(
+  socket: net.Socket,
+  to: Endpoint,
+  rules: TlsMaterial,
+  signal: AbortSignal | undefined,
+): Promise<tls.TLSSocket> {
+  return new Promise((resolve, reject) => {
+    const secured = tls.connect({
+      socket,
+      ca: rules.ca,
+      ...(rules.cert === '' ? {} : { cert: rules.cert, key: rules.key }),
+      servername: rules.serverNames[0],
+      ...versionsOf(rules),
+      // Without `verifyServerHostname` any certificate of our CA is accepted, because addresses change often.
+      checkServerIdentity: (_, certificate) =>
+        rules.verifyServerHostname ? checkServerNames(rules.serverNames, certificate) : undefined,
+    });
+    const cancel = () => secured.destroy(new Error('cancelled'));
+    signal?.addEventListener('abort', cancel, { once: true });
+    const onFailure = (error: Error) => {
+      signal?.removeEventListener('abort', cancel);
+      const message = `rpc error: TLS with ${to.host}:${to.port}: ${error.message}`;
+      reject(new ExpectedError('CONNECTION_LOST', message, { cause: error }));
+    };
+    secured.once('error', onFailure);
+    secured.once('secureConnect', () => {
+      secured.off('error', onFailure);
+      signal?.removeEventListener('abort', cancel);
+      resolve(secured);
+    });
+  });
+}
+
+/** Distinguishes TLS from plain RPC by the first byte of each connection. */
+class TlsListener {
+  readonly #onStream: (stream: ByteStream) => void;
+  readonly #onRejected: OnRejected;
+  /** The TLS server for the current rules. It does not listen itself; it gets the accepted sockets. */
+  #tls: { readonly rules: TlsMaterial; readonly server: tls.Server } | undefined;
+
+  constructor(onStream: (stream: ByteStream) => void, onRejected: OnRejected) {
+    this.#onStream = onStream;
+    this.#onRejected = onRejected;
+  }
+
+  accept(socket: net.Socket, rules: TlsMaterial): void {
+    const remote = remoteOf(socket);
+    const reject = (error: HandshakeError) => {
+      socket.removeAllListeners();
+      socket.on('error', () => {});
+      socket.destroy();
+      this.#onRejected(remote, error);
+    };
+    socket.setTimeout(handshakeTimeoutMs, () => {
+      reject(
+        new HandshakeError('timeout', 'TIMEOUT', `received no data within ${handshakeTimeoutMs / 1000} s`),
+      );
+    });
+    socket.on('error', () => {});
+    socket.once('close', () =>
+      reject(
+        new HandshakeError(
+          'incomplete',
+          'CONNECTION_LOST',
+          'the connection was closed before any data arrived',
+        ),
+      ),
+    );
+    socket.once('data', (chunk) => {
+      socket.setTimeout(0);
+      socket.removeAllListeners();
+      socket.pause();
+      socket.unshift(chunk);
+      if (chunk[0] === tlsHandshakeByte) this.#serverFor(rules).emit('connection', socket);
+      else if (!rules.verifyIncoming) this.#onStream(new SocketStream(socket));
+      else reject(new HandshakeError('tls', 'PROTOCOL', 'received plain RPC, but TLS is required'));
+    });
+  }
+
+  #serverFor(rules: TlsMaterial): tls.Server {
+    if (this.#tls?.rules === rules) return this.#tls.server;
+    const server = tls.createServer({
+      ca: rules.ca,
+      cert: rules.cert,
+      key: rules.key,
+      ...versionsOf(rules),
+      requestCert: true,
+      rejectUnauthorized: rules.verifyIncoming,
+      handshakeTimeout: handshakeTimeoutMs,
+    });
+    server.on('secureConnection', (secured) => this.#onStream(new SocketStream(secured)));
+    server.on('tlsClientError', (error, secured) => {
+      this.#onRejected(remoteOf(secured), new HandshakeError('tls', 'PROTOCOL', `TLS: ${error.message}`));
+    });
+    this.#tls = { rules, server };
+    return server;
+  }
+}
+
+function remoteOf(socket: net.Socket): Endpoint {
+  return { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+}

@@ -1,0 +1,19 @@
+/** Signed links in notifications, which acknowledge an incident without a token. */
+import { createHmac, timingSafeEqual } from 'node:crypto';
+
+/** Address of the page that acknowledges the incident without a token. `pageUrl` has no slash at its end. */
+export function ackUrl(pageUrl: string, linkKey: string, incident: string): string {
+  if (pageUrl === '' || linkKey === '') return '';
+  const query = new URLSearchParams({ incident, signature: signatureOf(linkKey, incident) });
+  return `${pageUrl}/v1/notify/ack?${query}`;
+}
+
+export function isSigned(linkKey: string, incident: string, signature: string): boolean {
+  const expected = Buffer.from(signatureOf(linkKey, incident));
+  const given = Buffer.from(signature);
+  return linkKey !== '' && given.length === expected.length && timingSafeEqual(given, expected);
+}
+
+function signatureOf(linkKey: string, incident: string): string {
+  return createHmac('sha256', linkKey).update(`rollcall acknowledge\n${incident}`).digest('base64url');
+}

@@ -1,0 +1,122 @@
+import { readFileSync } from 'node:fs';
+import net from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { connectRpc, makeRpcHost, type RpcHost } from '../../../proto/rpc/client.ts';
+import { tcp } from '../../../proto/rpc/tcp.ts';
+import { type TlsMaterial, tlsNetwork } from '../../../proto/rpc/tls.ts';
+import { type RejectedConnection, RpcListener } from '../../../server/rpc/listener.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
+import { SeededRandom } from '../../sim/machine/random.ts';
+import { statusOf } from './memory-network.ts';
+
+const pem = (name: string) =>
+  readFileSync(new URL(`../../fixtures/rpc-tls/${name}.pem`, import.meta.url), 'utf8');
+
+function material(who: 'server' | 'member' | 'foreign', changes: Partial<TlsMaterial> = {}): TlsMaterial {
+  return {
+    ca: pem('ca'),
+    cert: pem(who),
+    key: pem(`${who}-key`),
+    verifyIncoming: true,
+    verifyOutgoing: true,
+    verifyServerHostname: true,
+    serverNames: ['server.dc1.rollcall'],
+    minVersion: 'TLSv1.2',
+    ciphers: '',
+    ...changes,
+  };
+}
+
+function host(network: RpcHost['network'], nodeId: string): RpcHost {
+  return makeRpcHost({
+    clock: new VirtualClock(),
+    random: new SeededRandom(nodeId),
+    network,
+    identity: () => ({ kind: 'server', nodeId, node: nodeId, clusterId: '' }),
+    handlers: { calls: { status: async () => statusOf(7) } },
+    onBug: (error) => {
+      throw error;
+    },
+  });
+}
+
+async function listening(rules: () => TlsMaterial | null) {
+  const refused: RejectedConnection[] = [];
+  const listener = new RpcListener(host(tlsNetwork(rules), 'server'), {
+    at: { host: '127.0.0.1', port: 0 },
+    onRejected: (note) => refused.push(note),
+  });
+  const address = await listener.start();
+  onTestFinished(() => listener.stop());
+  const dial = (own: TlsMaterial | null) =>
+    connectRpc(
+      address,
+      host(
+        tlsNetwork(() => own),
+        'caller',
+      ),
+    );
+  return { listener, address, refused, dial };
+}
+
+test('two sides with certificates of one CA connect', async () => {
+  const { dial } = await listening(() => material('server'));
+  const connection = await dial(material('member'));
+  expect((await connection.call('status', {})).term).toBe(7);
+  await connection.close();
+});
+
+test('a foreign certificate, no certificate and plain RPC are rejected and counted', async () => {
+  const { listener, address, refused, dial } = await listening(() => material('server'));
+  await expect(dial(material('foreign'))).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
+  await expect(dial(material('member', { cert: '', key: '' }))).rejects.toMatchObject({
+    code: 'CONNECTION_LOST',
+  });
+  await expect(connectRpc(address, host(tcp, 'plain'))).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
+  await expect.poll(() => listener.stats().rejected_tls).toBe(3);
+  expect(refused.map(({ detail }) => detail)).toContain('received plain RPC, but TLS is required');
+});
+
+test('a server certificate of another CA is rejected', async () => {
+  const { dial } = await listening(() => material('foreign', { verifyIncoming: false }));
+  const failure = await dial(material('member')).catch((error) => error);
+  expect(failure.message).toMatch(/TLS with 127\.0\.0\.1:\d+: unable to verify/);
+});
+
+test('the certificate of a client agent is rejected for a server only with verify_server_hostname', async () => {
+  const { dial } = await listening(() => material('member'));
+  const failure = await dial(material('member')).catch((error) => error);
+  expect(failure.message).toContain('does not match');
+  const connection = await dial(material('member', { verifyServerHostname: false }));
+  expect((await connection.call('status', {})).term).toBe(7);
+  await connection.close();
+});
+
+test('without verify_incoming both TLS and plain RPC are accepted', async () => {
+  const { dial } = await listening(() => material('server', { verifyIncoming: false }));
+  for (const rules of [null, material('member'), material('member', { verifyOutgoing: false })]) {
+    const connection = await dial(rules);
+    expect((await connection.call('status', {})).term).toBe(7);
+    await connection.close();
+  }
+});
+
+test('new certificates apply to new connections only', async () => {
+  let rules = material('member', { verifyServerHostname: false });
+  const { dial } = await listening(() => rules);
+  const old = await dial(material('member', { verifyServerHostname: false }));
+  rules = material('server');
+  const young = await dial(material('member'));
+  expect((await young.call('status', {})).term).toBe(7);
+  expect((await old.call('status', {})).term).toBe(7);
+  await old.close();
+  await young.close();
+});
+
+test('a disconnect before the first byte has the reason "incomplete"', async () => {
+  const { listener, address } = await listening(() => material('server'));
+  net.connect(address.port, address.host, function connected(this: net.Socket) {
+    this.destroy();
+  });
+  await expect.poll(() => listener.stats().rejected_incomplete).toBe(1);
+});
