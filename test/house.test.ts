@@ -29,6 +29,7 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^agent\/gossip\//, /^(agent\/gossip|proto)\//],
   [/^server\/raft\//, /^(server\/raft|proto)\//],
   [/^server\//, /^(server|proto)\//],
+  [/^agent\/(config|sync)\//, /^(agent\/(?!cli\/|local\/)|checks\/|proto\/)/],
   [/^agent\/cli\//, /./],
   [/^agent\/ui\//, /^(agent\/(ui|client)|proto)\//],
   [/^agent\//, /^(agent\/(?!cli\/)|checks\/|proto\/)/],

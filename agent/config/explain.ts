@@ -1,5 +1,5 @@
 /** The merged configuration, value by value, with the source of each value. */
-import { hideUrlPasswords } from '../local/redact-output.ts';
+import { hideUrlPasswords } from '../../proto/text/redact.ts';
 import {
   formatPath,
   formatPlace,

@@ -1,6 +1,7 @@
 /** Removes secrets from the output of checks: values of `${env:…}` and `${file:…}` references, and passwords in URLs. */
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
+import { hideUrlPasswords } from '../../proto/text/redact.ts';
 
 /** Shorter values also occur in normal words. */
 const secretLengthMin = 4;
@@ -21,11 +22,6 @@ function redacted(checkType: CheckType<CheckSpec>, secrets: () => readonly strin
       return { ...result, output: redactText(result.output, secrets()) };
     },
   };
-}
-
-/** `http://user:***@host/`, as in Go. */
-export function hideUrlPasswords(text: string): string {
-  return text.replaceAll(/(:\/\/[^\s/?#:@]*:)[^\s/?#]*@/g, '$1***@');
 }
 
 export function redactText(text: string, secrets: readonly string[]): string {

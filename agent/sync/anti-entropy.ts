@@ -14,11 +14,11 @@ import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Random, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
 import { revisionBefore } from '../../proto/schema/journal-revision.ts';
 import { hashRows } from '../../proto/schema/rows-digest.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
-import type { LocalState } from '../local/local-state.ts';
 import type { Journal } from './journal.ts';
 
 /** Records in a batch; about a megabyte when all outputs are at their limit. */
@@ -40,7 +40,7 @@ export interface AntiEntropyPorts {
     Journal,
     'id' | 'lastRevision' | 'length' | 'pending' | 'ageMs' | 'acknowledge' | 'onAppend'
   >;
-  readonly state: Pick<LocalState, 'ownServices' | 'ownChecks'>;
+  readonly state: { ownServices(): readonly OwnService[]; ownChecks(): readonly OwnCheck[] };
   readonly logger: Logger;
   readonly identity: AgentIdentity;
   /** Members in gossip; a larger cluster compares less often. */
