@@ -1,5 +1,5 @@
 /**
- * A deliberate bug that the simulator must find: replaces the text `from`, which must occur exactly once in the file, with `to`.
+ * A deliberate bug that the simulator or a test must find: replaces the text `from`, which must occur exactly once in the file, with `to`.
  */
 import type { SystemFaultKind } from '../sim/system/faults.ts';
 
@@ -11,6 +11,8 @@ export interface Mutant {
   readonly faults?: readonly SystemFaultKind[];
   /** Simulates notifications. */
   readonly notify?: true;
+  /** Path of the test file that must fail. Nothing is simulated then. */
+  readonly test?: string;
   readonly file: string;
   readonly from: string;
   readonly to: string;

@@ -1,3 +1,4 @@
+import { accessMutants } from './access-mutants.ts';
 import { coreMutants } from './core-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { notifyMutants } from './notify-mutants.ts';
@@ -11,4 +12,5 @@ export const mutants: readonly Mutant[] = [
   ...pastMutants,
   ...systemMutants,
   ...notifyMutants,
+  ...accessMutants,
 ];

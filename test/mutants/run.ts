@@ -1,7 +1,9 @@
 /**
- * `npm run build && node dist/test/mutants/run.js [NAME …]`: simulates seeds with each mutant until a rule is violated. Prints a line of
- * the table in README.md for each mutant. Exits with 1 when one is not found.
+ * `npm run build && node dist/test/mutants/run.js [NAME …]`: simulates seeds with each mutant until a rule is violated, or runs its
+ * test. Prints a line of the table in README.md for each mutant. Exits with 1 when one is not found.
  */
+import { failedTest } from './failed-test.ts';
+import type { Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
 import { MutantTree } from './tree.ts';
 
@@ -14,12 +16,17 @@ const tree = await MutantTree.copy(process.cwd());
 let missed = 0;
 try {
   for (const mutant of chosen) {
-    const detection = await tree.detect(mutant, { first: 1, count: seedsMax, minutes });
-    if (detection === null) missed += 1;
-    const result = detection === null ? '**not found** | –' : `${detection.seed} | ${detection.rule}`;
-    console.log(`| ${mutant.name} | ${mutant.bug} | ${result} |`);
+    const result = await find(mutant);
+    if (result === null) missed += 1;
+    console.log(`| ${mutant.name} | ${mutant.bug} | ${result ?? '**not found**'} |`);
   }
 } finally {
   await tree.remove();
 }
 process.exitCode = missed === 0 ? 0 : 1;
+
+async function find(mutant: Mutant): Promise<string | null> {
+  if (mutant.test !== undefined) return failedTest(process.cwd(), mutant, mutant.test);
+  const detection = await tree.detect(mutant, { first: 1, count: seedsMax, minutes });
+  return detection && `${detection.seed} | ${detection.rule}`;
+}
