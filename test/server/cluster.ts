@@ -281,17 +281,15 @@ export class TestServer {
       const signal = options?.signal ?? new AbortController().signal;
       yield* handlers.streams[method](params, host.identity(), signal);
     };
-    const notify = (method: string, params: unknown): void => {
+    const send = (method: string, params: unknown): void => {
       const other = this.#other(to);
-      const handler = (notifications: RpcHandlers['messages'] | undefined) =>
-        notifications?.[method as 'gossip.evidence'] as
-          | ((params: unknown, peer: RpcPeer) => void)
-          | undefined;
+      const handler = (messages: RpcHandlers['messages'] | undefined) =>
+        messages?.[method as 'gossip.evidence'] as ((params: unknown, peer: RpcPeer) => void) | undefined;
       if (other !== undefined) {
         this.#carry(this, other, () => handler(other.handlers?.messages)?.(params, host.identity()));
       }
     };
-    return { call, stream: stream.bind(this), notify } as unknown as Rpc;
+    return { call, stream: stream.bind(this), send } as unknown as Rpc;
   }
 
   #carry(from: TestServer, to: TestServer, arrive: () => void): void {

@@ -9,7 +9,6 @@ import { hostRandom } from '../../../proto/host-random.ts';
 import type { Logger } from '../../../proto/logger.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
 import { DataFolder, type FolderLock } from '../../../proto/store/data-dir.ts';
-import type { AgentHost } from '../../agent.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { startDns } from '../../dns/server.ts';
 import { startGossip } from '../../gossip-runtime/gossip-client.ts';
@@ -18,6 +17,7 @@ import { FallbackDisk } from '../../host/fallback-disk.ts';
 import { folderLock } from '../../host/folder-lock.ts';
 import { MemoryDisk } from '../../host/memory-disk.ts';
 import { startHttp } from '../../http/server.ts';
+import type { AgentHost } from '../../start/context.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
 /** Data directory in the memory disk of `--dev`. */

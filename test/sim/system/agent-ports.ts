@@ -1,7 +1,8 @@
 /** The simulated host of an agent, in place of the real one of `openHost`. */
-import type { AgentHost } from '../../../agent/agent.ts';
+
 import { startGossip } from '../../../agent/gossip-runtime/gossip-client.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
+import type { AgentHost } from '../../../agent/start/context.ts';
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { Disk, Endpoint } from '../../../proto/host.ts';
 import type { SimHost } from '../machine/host.ts';

@@ -1,0 +1,172 @@
+/** Starts the listeners of the HTTP API and of DNS. */
+
+import { sharePending } from '../../proto/share-pending.ts';
+import { formatAddress } from '../../proto/text/address.ts';
+import { programVersion } from '../../proto/version.ts';
+import { AccessControl } from '../acl/access-control.ts';
+import { readable } from '../acl/readable.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
+import { KeyRotation, type SavedRotation } from '../gossip-runtime/key-rotation.ts';
+import type { HttpContext } from '../http/context.ts';
+import type { ListenerOptions } from '../http/server.ts';
+import { listenError } from '../startup-errors.ts';
+import type { ClusterParts } from './cluster.ts';
+import type { AgentContext, AgentHost } from './context.ts';
+import type { LocalParts } from './local.ts';
+import type { ServerConnection } from './server-connection.ts';
+
+type Parts = LocalParts & ClusterParts & ServerConnection;
+type Commands = Pick<HttpContext, 'reload' | 'leave'>;
+
+/** Rejects with one line that names the port and its key. */
+export async function startApi(context: AgentContext, parts: Parts, agent: Commands): Promise<void> {
+  const { config, current, host, onBug } = context;
+  const { agentTokens, gossip, rpc, server } = parts;
+  const { clock, random } = host;
+  const acl =
+    config.acl === null || agentTokens === null
+      ? null
+      : new AccessControl({
+          clock,
+          rpc,
+          config: config.acl,
+          node: config.nodeName,
+          isServer: server !== null,
+          tokens: () => agentTokens.current(),
+        });
+  await startHttpServers(context, httpContext(context, parts, agent, acl));
+  await startDnsServers(context, {
+    clock,
+    random,
+    onBug,
+    ...(acl === null
+      ? { rpc, membership: gossip }
+      : readable({ rpc, membership: gossip }, acl, () => agentTokens?.current().dns ?? '')),
+    config: () => current.config,
+  });
+}
+
+function httpContext(
+  context: AgentContext,
+  parts: Parts,
+  agent: Commands,
+  acl: AccessControl | null,
+): HttpContext {
+  const { config, current, host, folder, logger, running, onBug, onEnd } = context;
+  const { local, agentTokens, gossip, gossipEvents, messages, server, rpc, pool, sync } = parts;
+  const { nodeName, datacenter } = config;
+  const { clock, random } = host;
+  const keyRotation = new KeyRotation({
+    clock,
+    random,
+    saved: local.store.value<SavedRotation | null>('key-rotation', { mode: 0o600 }),
+    keys: (operation, key) => gossip.keys(operation, key),
+    failedMembers: () => gossip.members().flatMap(({ state, name }) => (state === 'failed' ? [name] : [])),
+  });
+  running.onStop(() => keyRotation.halt());
+  const diagnose = sharePending(() => {
+    const errors = {
+      connectionError: pool?.status().lastFailure ?? '',
+      syncError: sync.status().lastFailure,
+    };
+    return diagnoseAgent(current.config, { clock, rpc, gossip, ...errors });
+  });
+  return {
+    acl,
+    agentTokens,
+    clock,
+    random,
+    membership: gossip,
+    rpc,
+    local: local.services,
+    keyRotation,
+    onBug,
+    facts: {
+      node: nodeName,
+      nodeId: folder.meta.nodeId,
+      datacenter,
+      version: programVersion,
+      server: server !== null,
+      nodeMeta: config.nodeMeta,
+      startedAtMs: clock.wallMs(),
+    },
+    config: () => current.config,
+    userEvents: gossipEvents.userEvents,
+    localEvents: gossipEvents.localEvents,
+    checkEventCounts: () => gossipEvents.checkEvents.counts(),
+    keys: (operation, key) => gossip.keys(operation, key),
+    poolStatus: () => pool?.status() ?? null,
+    syncStatus: () => sync.status(),
+    saved: async () => {
+      await Promise.all([local.services.saved(), local.journal.settled()]);
+    },
+    journalLength: () => local.journal.length,
+    raftStatus: () => server?.raftStatus() ?? null,
+    orphansKilled: () => host.checkHost.sandbox.orphansKilled,
+    observedAddresses: () => messages.observedAddresses(),
+    diagnose: () => diagnose(nodeName),
+    reload: agent.reload,
+    leave: agent.leave,
+    stop: () => onEnd(null),
+    followLog: logger.follow,
+  };
+}
+
+async function startHttpServers(
+  { config, host, logger, running }: AgentContext,
+  context: HttpContext,
+): Promise<void> {
+  const { ports, clientHosts, httpsHosts, readOnlyHosts, httpsVerifyIncoming } = config;
+  const start = async (
+    what: string,
+    key: string,
+    hosts: readonly string[],
+    port: number,
+    how: ListenerOptions,
+  ) => {
+    if (port === -1) return;
+    for (const listenHost of hosts) {
+      const at = { host: listenHost, port };
+      const http = await host.startHttp(context, at, how).catch((error: unknown) => {
+        throw listenError(what, key, at, error);
+      });
+      running.onStop(() => http.stop());
+      logger.info(
+        `${how.readOnly ? 'read-only web page' : 'web page'}: ${pageUrl(config, http.address, how)}`,
+      );
+    }
+  };
+  const https = { certificates: host.httpsCertificates, verifyIncoming: httpsVerifyIncoming };
+  await start('HTTP', 'ports.http', clientHosts, ports.http, {});
+  await start('HTTPS', 'ports.https', httpsHosts, ports.https, { https });
+  await start('read-only HTTP', 'ports.read_only', readOnlyHosts, ports.readOnly, { readOnly: true });
+  await start('the status page', 'ports.status_page', config.statusPageHosts, ports.statusPage, {
+    readOnly: true,
+    statusPage: true,
+  });
+}
+
+/** A browser cannot open an address such as 0.0.0.0. */
+function pageUrl(
+  { advertise }: AgentConfig,
+  { host, port }: AgentConfig['bind'],
+  { https }: ListenerOptions,
+): string {
+  const address = formatAddress({ host: ['0.0.0.0', '::'].includes(host) ? advertise.host : host, port });
+  return `${https === undefined ? 'http' : 'https'}://${address}/ui`;
+}
+
+async function startDnsServers(
+  { config, host, running }: AgentContext,
+  context: Parameters<AgentHost['startDns']>[0],
+): Promise<void> {
+  if (config.ports.dns === -1) return;
+  for (const dnsHost of config.dnsHosts) {
+    const at = { host: dnsHost, port: config.ports.dns };
+    const dns = await host.startDns(context, at).catch((error: unknown) => {
+      throw listenError('DNS', 'ports.dns', at, error);
+    });
+    running.onStop(() => dns.stop());
+  }
+}

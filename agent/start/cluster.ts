@@ -1,0 +1,194 @@
+/** Makes this agent a member of the cluster: its node id, gossip and, on a server, Raft. */
+
+import type { Handlers } from '../../proto/rpc/client.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { GossipEvents } from '../gossip-events/gossip-events.ts';
+import { GossipThreadMessages } from '../gossip-events/gossip-messages.ts';
+import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
+import { loadKeyring } from '../gossip-runtime/keyring-file.ts';
+import { localTags } from '../gossip-runtime/member-tags.ts';
+import { RetryJoin } from '../gossip-runtime/retry-join.ts';
+import type { GossipKeys } from '../gossip-runtime/thread-messages.ts';
+import { makeAgentRpcHandlers } from '../server-client/callbacks.ts';
+import type { EmbeddedServer, ListeningServer } from '../server-client/embedded-server.ts';
+import { knownServers, otherDatacenterReason, SavedServers } from '../server-client/known-servers.ts';
+import { OwnNodeId } from '../server-client/own-node-id.ts';
+import type { KnownServer } from '../server-client/server-pool.ts';
+import type { AgentContext, AgentHost, AgentOptions } from './context.ts';
+import type { LocalParts } from './local.ts';
+
+export interface ClusterParts {
+  readonly gossip: GossipMembership;
+  readonly gossipEvents: GossipEvents;
+  readonly messages: GossipThreadMessages;
+  /** Null on a client agent. */
+  readonly server: EmbeddedServer | null;
+  readonly nodeId: OwnNodeId;
+  readonly savedServers: SavedServers;
+  readonly retryJoin: RetryJoin;
+  /** RPC methods that servers call on this agent. */
+  readonly handlers: Handlers;
+  readonly keys: () => GossipKeys;
+}
+
+/** Rejects before gossip announces the agent if a port or the node id is in use. */
+export async function startCluster(context: AgentContext, { local }: LocalParts): Promise<ClusterParts> {
+  const { config, current, host, folder, identity, logger, running, onBug, onEnd } = context;
+  const { nodeName, datacenter } = config;
+  const { clock, random, disk, network, defer } = host;
+  const messages = new GossipThreadMessages({
+    clock,
+    logger,
+    record: local.record.bind(local),
+    state: local.state,
+    onNameTaken: (text) => onEnd(new Error(text)),
+  });
+  running.onStop(() => messages.stop());
+  const keyringPath = keyringPathOf(context);
+  const rpcKeys = new RpcKeys((await loadKeyring(disk, keyringPath, context.keys)).keys);
+  const keys = () => rpcKeys.current();
+  const savedServers = new SavedServers(local.store.value<readonly KnownServer[]>('servers'), datacenter);
+  const nodeId = new OwnNodeId({
+    config,
+    folder,
+    clock,
+    random,
+    network,
+    logger,
+    keys,
+    servers: savedServers,
+    onInUse: (error) => {
+      local.dropResults();
+      onEnd(error);
+    },
+    onNameConflict: (node) => messages.receive({ kind: 'name-conflict', other: node }),
+  });
+  const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check);
+  const retryJoin = new RetryJoin({ clock, logger, config });
+
+  const listening = await context.startServer?.({
+    config,
+    identity,
+    folder,
+    logger,
+    disk,
+    network,
+    clock,
+    random,
+    defer,
+    keys,
+    onBug,
+    handlers,
+    currentConfig: () => current.config,
+    confirmId: (others, onWait) => nodeId.confirm(others, onWait),
+    onIdInUse: () => nodeId.check.askSoon(),
+    hasTriedToJoin: () => retryJoin.hasTried,
+    onHalt: onEnd,
+  });
+  if (listening !== undefined) running.onStop(() => listening.stop());
+  running.onStop(() => nodeId.check.stop());
+  await nodeId.checkAtStart();
+
+  const gossip = await host.startGossip(gossipOptions(context, keyringPath, listening));
+  running.onStop(() => gossip.stop());
+  rpcKeys.follow(gossip);
+  gossip.onMessage((message) => messages.receive(message));
+  gossip.onChange(({ kind, member }) => logger.info(`member ${member.name} ${kind}`));
+  savedServers.follow(gossip);
+  const server = (await listening?.join(gossip)) ?? null;
+  const gossipEvents = new GossipEvents({ clock, node: nodeName, membership: gossip, state: local.state });
+  running.onStop(() => gossipEvents.stop());
+
+  return { gossip, gossipEvents, messages, server, nodeId, savedServers, retryJoin, handlers, keys };
+}
+
+export function startRetryJoin(
+  { config, running }: AgentContext,
+  { retryJoin, gossip, server }: ClusterParts,
+): void {
+  const { nodeName, datacenter } = config;
+  running.onStop(() => retryJoin.stop());
+  retryJoin.start({
+    join: (addresses) => gossip.join(addresses),
+    hasServer: () =>
+      server?.hasLeader() === true || knownServers(gossip, datacenter).some(({ name }) => name !== nodeName),
+    noServerReason: () => otherDatacenterReason(gossip, datacenter),
+  });
+}
+
+/** Returns a function that tells the other members, at most once, that this agent leaves. */
+export function gossipLeave({
+  gossip,
+  nodeId,
+  retryJoin,
+}: ClusterParts): (forGood: boolean) => Promise<void> {
+  let hasLeft = false;
+  return async (forGood) => {
+    // If another agent has the same node id, members would apply the leave message of this agent to the other one.
+    if (hasLeft || nodeId.check.isInUse) return;
+    hasLeft = true;
+    retryJoin.stop();
+    await gossip.leave({ forGood });
+  };
+}
+
+/** Gossip keys also authenticate RPC connections. Before gossip runs, these are the keys on disk. */
+class RpcKeys {
+  readonly #saved: GossipKeys;
+  #gossip: GossipMembership | null = null;
+
+  constructor(saved: GossipKeys) {
+    this.#saved = saved;
+  }
+
+  follow(gossip: GossipMembership): void {
+    this.#gossip = gossip;
+  }
+
+  current(): GossipKeys {
+    return this.#gossip?.ring() ?? this.#saved;
+  }
+}
+
+function gossipOptions(
+  { config, folder, keys }: AgentOptions,
+  keyringPath: string | null,
+  server: ListeningServer | undefined,
+): Parameters<AgentHost['startGossip']>[0] {
+  const { nodeId, copyOf } = folder.meta;
+  return {
+    name: config.nodeName,
+    bind: config.bind,
+    advertise: config.advertise,
+    tags: localTags({
+      accessControl: config.acl !== null,
+      nodeId,
+      datacenter: config.datacenter,
+      copyOf,
+      server: server === undefined ? null : { port: server.address.port, expect: config.bootstrapExpect },
+      httpPort: publicHttpPort(config),
+    }),
+    profile: config.gossipProfile,
+    config: {
+      ...config.gossipTiming,
+      reconnectTimeoutMs: config.reconnectTimeoutMs,
+      ...(config.gossipCrashDetection ? {} : { tcpPingDelayMs: 0 }),
+    },
+    label: config.gossipLabel,
+    keys,
+    snapshotPath: config.dataDir === null ? null : `${folder.part('local')}/gossip.snapshot`,
+    keyringPath,
+  };
+}
+
+/** Undefined while API clients on other hosts cannot connect, which is the default (`client_addr: 127.0.0.1`). */
+function publicHttpPort({ ports, clientHosts, bind, advertise }: AgentConfig): number | undefined {
+  const hosts = ['0.0.0.0', '::', bind.host, advertise?.host];
+  return ports.http !== -1 && clientHosts.some((host) => hosts.includes(host)) ? ports.http : undefined;
+}
+
+/** Null when the keyring is not kept on disk, or gossip is not encrypted. */
+function keyringPathOf({ config, folder, keys }: AgentOptions): string | null {
+  const isKept = config.dataDir !== null && config.keepsKeyring && keys.length > 0;
+  return isKept ? `${folder.part('local')}/gossip.keyring` : null;
+}

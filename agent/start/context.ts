@@ -1,0 +1,75 @@
+/** What every step of the start of an agent gets. */
+
+import type { CheckHost } from '../../checks/types/index.ts';
+import { messageOf } from '../../proto/errors.ts';
+import type { Clock, Disk, Random } from '../../proto/host.ts';
+import type { StreamNetwork } from '../../proto/rpc/client.ts';
+import type { AgentIdentity } from '../../proto/schema/journal.ts';
+import type { DataFolder } from '../../proto/store/data-dir.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { CurrentConfig } from '../config/reload/current-config.ts';
+import type { startDns } from '../dns/server.ts';
+import type { startGossip } from '../gossip-runtime/gossip-client.ts';
+import type { HttpsOptions } from '../http/https.ts';
+import type { startHttp } from '../http/server.ts';
+import type { AgentLogger } from '../logger.ts';
+import type { StartServer } from '../server-client/embedded-server.ts';
+import { agentIdentity } from '../sync/agent-identity.ts';
+import { RunningParts } from './running-parts.ts';
+
+/** The host as the agent uses it. */
+export interface AgentHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly disk: Disk;
+  /** What check types need of the host. */
+  readonly checkHost: Omit<CheckHost, 'aliases' | 'leaderClock'>;
+  readonly network: StreamNetwork;
+  readonly startGossip: typeof startGossip;
+  readonly startHttp: typeof startHttp;
+  /** Certificates of the HTTP API; null without an HTTPS listener. */
+  readonly httpsCertificates: HttpsOptions['certificates'];
+  readonly startDns: typeof startDns;
+  /** Runs its argument after this turn of the event loop: `setImmediate`. */
+  readonly defer: (run: () => void) => void;
+  /** Calls back when the agent can no longer write to its data folder, and with null when it can again. */
+  readonly onDiskProblem?: (listener: (problem: string | null) => void) => void;
+}
+
+export interface AgentOptions {
+  readonly config: AgentConfig;
+  readonly host: AgentHost;
+  readonly folder: DataFolder;
+  readonly logger: AgentLogger;
+  /** Null on a client agent. */
+  readonly startServer: StartServer | null;
+  /** Gossip keys in base64, the primary key first. */
+  readonly keys: readonly string[];
+  /** Reads the configuration again; rejects with all its errors. */
+  readonly readConfig: () => Promise<AgentConfig>;
+  /** A text that changes with the files of the configuration. */
+  readonly configSignature: () => Promise<string>;
+  /** The agent has to stop; `failure` is null after `leave` over the HTTP API. */
+  readonly onEnd: (failure: Error | null) => void;
+}
+
+export interface AgentContext extends AgentOptions {
+  readonly current: CurrentConfig;
+  readonly identity: AgentIdentity;
+  readonly running: RunningParts;
+  readonly onBug: (error: unknown, where: string) => void;
+}
+
+export function agentContext(options: AgentOptions): AgentContext {
+  const { config, folder, logger } = options;
+  return {
+    ...options,
+    current: new CurrentConfig(config),
+    identity: agentIdentity(config, folder.meta.nodeId),
+    running: new RunningParts(options),
+    onBug: (error, where) => {
+      const stack = error instanceof Error ? error.stack : undefined;
+      logger.error(`internal error in ${where}: ${messageOf(error)}`, { stack });
+    },
+  };
+}

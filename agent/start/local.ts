@@ -1,0 +1,67 @@
+/** The services, checks and tokens of this agent. */
+
+import type { CheckTypes } from '../../checks/types/check-type.ts';
+import { checkTypes } from '../../checks/types/index.ts';
+import type { Rpc } from '../../proto/rpc.ts';
+import { AgentTokens } from '../acl/agent-tokens.ts';
+import { AgentCheck, diskCheck } from '../local/agent-checks.ts';
+import { aliasChecksFromCatalog } from '../local/alias-checks.ts';
+import { ClockJumps } from '../local/clock-jumps.ts';
+import { LocalRuntime } from '../local/local-runtime.ts';
+import { redactCheckOutput } from '../local/redact-output.ts';
+import { leaderClock } from '../server-client/clock-offset.ts';
+import { isOutage } from '../server-client/outage.ts';
+import type { AgentContext, AgentHost } from './context.ts';
+
+export interface LocalParts {
+  readonly local: LocalRuntime;
+  /** Null while access control is off. */
+  readonly agentTokens: AgentTokens | null;
+}
+
+/** Reads the state on disk. No check runs, and `rpc` is not called, before the HTTP API listens. */
+export async function openLocal(context: AgentContext, rpc: () => Rpc): Promise<LocalParts> {
+  const { config, current, host, folder, logger, running } = context;
+  const { clock, random, disk } = host;
+  const { sandbox } = host.checkHost;
+  running.onStop(() => sandbox.stop());
+  // Kills processes of scripts that an earlier run of the agent left behind.
+  await sandbox.killOrphans();
+  const local = await LocalRuntime.open({
+    config,
+    disk,
+    clock,
+    random,
+    folder,
+    logger,
+    checkTypes: redactCheckOutput(makeCheckTypes(host, rpc), () => current.config.secrets),
+    isOutage: () => isOutage(rpc()),
+  });
+  running.onStop(() => local.stop());
+  const clockJumps = new ClockJumps({ clock, logger, record: local.record.bind(local) });
+  running.onStop(() => clockJumps.stop());
+  const agentTokens =
+    config.acl === null
+      ? null
+      : new AgentTokens(
+          () => current.config.aclTokens,
+          config.acl.keepsTokens ? local.store.value('acl-tokens', { mode: 0o600 }) : null,
+        );
+  return { local, agentTokens };
+}
+
+export function startChecks({ current, host }: AgentContext, { local }: LocalParts): void {
+  local.start(current.config);
+  const diskProblem = new AgentCheck(local.state, local.services.runner, diskCheck);
+  host.onDiskProblem?.((problem) => diskProblem.report(problem));
+}
+
+function makeCheckTypes({ checkHost, clock }: AgentHost, rpc: () => Rpc): CheckTypes {
+  return checkTypes({
+    ...checkHost,
+    aliases: {
+      checksOf: (node, service) => aliasChecksFromCatalog(rpc()).checksOf(node, service),
+    },
+    leaderClock: { offsetMs: (timeoutMs) => leaderClock(rpc(), clock).offsetMs(timeoutMs) },
+  });
+}

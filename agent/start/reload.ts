@@ -1,0 +1,33 @@
+/** Passes a reloaded configuration to the parts that use it. */
+
+import type { AutoReload } from '../config/reload/auto-reload.ts';
+import { Reloader } from '../config/reload/reloader.ts';
+import { AgentCheck, configCheck } from '../local/agent-checks.ts';
+import type { Watches } from '../watches/watches.ts';
+import type { ClusterParts } from './cluster.ts';
+import type { AgentContext } from './context.ts';
+import type { LocalParts } from './local.ts';
+
+export function makeReloader(
+  { current, logger, readConfig }: AgentContext,
+  { local, retryJoin, server }: LocalParts & ClusterParts,
+  watches: Watches,
+  autoReload: AutoReload,
+): Reloader {
+  const configProblem = new AgentCheck(local.state, local.services.runner, configCheck);
+  return new Reloader({
+    logger,
+    read: readConfig,
+    apply: (next) => {
+      const difference = current.update(next);
+      const items = local.apply(current.config);
+      retryJoin.configure(current.config);
+      watches.configure(current.config.watches);
+      logger.setLevel(current.config.logLevel);
+      autoReload.set(current.config.autoReload);
+      if (difference.live.includes('notify')) server?.reload();
+      return { items, ...difference };
+    },
+    report: (problem) => configProblem.report(problem),
+  });
+}

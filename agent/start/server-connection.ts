@@ -1,0 +1,81 @@
+/** Connects this agent to the servers, and sends them what it knows. */
+
+import type { Rpc } from '../../proto/rpc.ts';
+import { StallReporter } from '../gossip-events/stall-reporter.ts';
+import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
+import { AbsenceReporter } from '../server-client/absence-reporter.ts';
+import type { EmbeddedServer } from '../server-client/embedded-server.ts';
+import type { ServerPool } from '../server-client/server-pool.ts';
+import { startPool } from '../server-client/start-pool.ts';
+import { AntiEntropy } from '../sync/anti-entropy.ts';
+import type { ClusterParts } from './cluster.ts';
+import type { AgentContext } from './context.ts';
+import type { LocalParts } from './local.ts';
+
+export interface ServerConnection {
+  readonly rpc: Rpc;
+  /** Null on a server, which is called without a socket. */
+  readonly pool: ServerPool | null;
+  readonly sync: AntiEntropy;
+}
+
+export function connectToServers(context: AgentContext, parts: LocalParts & ClusterParts): ServerConnection {
+  const { config, host, folder, identity, logger, running, onBug } = context;
+  const { local, agentTokens, gossip, server, nodeId, savedServers, handlers, keys } = parts;
+  const { nodeName, datacenter } = config;
+  const { clock, random, network } = host;
+  const pool =
+    server !== null
+      ? null
+      : startPool({
+          node: nodeName,
+          datacenter,
+          folder,
+          network,
+          clock,
+          random,
+          logger,
+          keys,
+          onBug,
+          savedServers: savedServers.found,
+          nodeId: nodeId.check,
+          membership: gossip,
+          handlers,
+          token: () => agentTokens?.current().agent,
+        });
+  if (pool !== null) running.onStop(() => pool.stop());
+  const rpc = server?.rpc ?? pool!;
+  reportOtherNodes(context, gossip, rpc, server);
+  const sync = new AntiEntropy({
+    clock,
+    random,
+    rpc,
+    logger,
+    identity,
+    journal: local.journal,
+    state: local.state,
+    clusterSize: () => gossip.members().length,
+    onConnected: (listener) => pool?.onConnected(listener) ?? (() => {}),
+  });
+  sync.start();
+  // A copy of this agent may have replaced its services and checks in the catalog.
+  nodeId.watch(gossip, pool, () => sync.compareSoon());
+  // On a server no connection triggers the first comparison.
+  if (server !== null) sync.compareSoon();
+  running.onStop(() => sync.stop());
+  return { rpc, pool, sync };
+}
+
+/** Reports failures and blocked agents, which this agent learns from gossip, to the servers. */
+function reportOtherNodes(
+  { host: { clock }, logger, running }: AgentContext,
+  gossip: GossipMembership,
+  rpc: Rpc,
+  server: EmbeddedServer | null,
+): void {
+  const absences = new AbsenceReporter({ clock, rpc, isServer: server !== null });
+  gossip.onChange((change) => absences.receive(change));
+  running.onStop(() => absences.stop());
+  const stalls = new StallReporter({ rpc, logger, isLeader: () => server?.isLeader() === true });
+  gossip.onUserEvent((event) => stalls.receive(event));
+}
