@@ -328,10 +328,9 @@ function endsLease(message: RaftMessage, role: Role): boolean {
     case 'vote':
       return message.transfer;
     case 'voteResponse':
-      return false;
     case 'appendResponse':
     case 'heartbeatResponse':
-      // A follower with a higher term rejects its leader until the leader steps down.
+      // A server with a higher term rejects the leader until it steps down, which also ends its reads.
       return role === 'leader';
     default:
       return true;
