@@ -130,10 +130,19 @@ describe('a follower that has just answered its leader', () => {
   });
 });
 
-test('a leader stays leader when a late rejection of its pre-vote has a higher term', () => {
+test.each([true, false])(
+  'a leader steps down when a late vote response has a higher term (pre-vote: %s)',
+  (pre) => {
+    const server = leader();
+    server.step(message('voteResponse', { term: 9, pre, granted: false }));
+    expect(server.status).toMatchObject({ role: 'follower', term: 9, leader: null });
+  },
+);
+
+test('a leader stays leader when a pre-vote for a term that has not begun is granted', () => {
   const server = leader();
   const before = server.status;
-  server.step(message('voteResponse', { term: 9, pre: true, granted: false }));
+  server.step(message('voteResponse', { term: 9, pre: true, granted: true }));
   expect(server.status).toEqual(before);
 });
 
