@@ -11,8 +11,9 @@
  */
 
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
-import type { Clock, Endpoint, Random, Timer } from '../proto/host.ts';
+import type { Clock, Endpoint, Random } from '../proto/host.ts';
 import type { Logger } from '../proto/logger.ts';
+import { sleep } from '../proto/notifier.ts';
 import type { ServerId } from '../proto/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc } from '../proto/rpc.ts';
 import { isReachable } from '../proto/schema/member-report.ts';
@@ -55,9 +56,8 @@ const sayMs = 10_000;
 
 export class Bootstrap {
   readonly #ports: BootstrapPorts;
-  #timer: Timer | null = null;
+  readonly #stopping = new AbortController();
   #storing: Promise<void> | null = null;
-  #stopped = false;
   #logged = { reason: '', atMs: Number.NEGATIVE_INFINITY };
 
   constructor(ports: BootstrapPorts) {
@@ -65,13 +65,12 @@ export class Bootstrap {
   }
 
   start(): void {
-    this.#timer = this.#ports.clock.after(0, () => void this.#run());
+    void this.#run(this.#stopping.signal);
   }
 
   /** Resolves when nothing more is written. An error of the last write is already in the log. */
   async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#timer?.cancel();
+    this.#stopping.abort();
     await this.#storing?.catch(() => {});
   }
 
@@ -91,17 +90,20 @@ export class Bootstrap {
 
   /** Handles `bootstrap.take`: stores the first identity it gets and returns the cluster id of this server. */
   async acceptIdentity(identity: ClusterIdentity): Promise<{ clusterId: string }> {
-    if (this.#stopped) throw new ExpectedError('STOPPING');
+    if (this.#stopping.signal.aborted) throw new ExpectedError('STOPPING');
     if (this.#ports.clusterIdentity() === null) await (this.#storing ?? this.#store(identity));
     return { clusterId: this.#ports.clusterIdentity()?.clusterId ?? '' };
   }
 
-  async #run(): Promise<void> {
-    if (this.#ports.clusterIdentity() === null) await this.#tryBootstrap();
-    const identity = this.#ports.clusterIdentity();
-    const isDone = identity !== null && (await this.#distribute(identity));
-    if (this.#stopped || isDone) return;
-    this.#timer = this.#ports.clock.after(identity === null ? lookMs : offerMs, () => void this.#run());
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, clusterIdentity } = this.#ports;
+    await sleep(clock, 0, signal);
+    while (!signal.aborted) {
+      if (clusterIdentity() === null) await this.#tryBootstrap();
+      const identity = clusterIdentity();
+      if (identity !== null && (await this.#distribute(identity))) return;
+      await sleep(clock, identity === null ? lookMs : offerMs, signal);
+    }
   }
 
   /** Creates a cluster if all conditions are met. */
@@ -124,7 +126,8 @@ export class Bootstrap {
       statuses === null ? 'not all visible servers respond' : this.#reasonToWait(statuses, first);
     if (reason !== null) return this.#logReason(`not bootstrapping yet: ${reason}`);
     // Another server may have sent an identity in the meantime.
-    if (this.#ports.clusterIdentity() !== null || this.#storing !== null || this.#stopped) return;
+    if (this.#ports.clusterIdentity() !== null || this.#storing !== null || this.#stopping.signal.aborted)
+      return;
     await this.#store({
       clusterId: makeUuid(this.#ports.random),
       logId: makeUuid(this.#ports.random),

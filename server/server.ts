@@ -11,6 +11,7 @@ import type { Logger } from '../proto/logger.ts';
 import type { Entry, ServerId } from '../proto/raft.ts';
 import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
 import { isReachable } from '../proto/schema/member-report.ts';
+import { startTask } from '../proto/tasks.ts';
 import { formatAddress, parseAddress } from '../proto/text/address.ts';
 import { commandLevels } from '../proto/version.ts';
 import { aclResetFile } from './acl/reset-file.ts';
@@ -20,7 +21,7 @@ import { Consensus, type ConsensusFolders, type ConsensusLimits } from './consen
 import { ForwardToLeader } from './consensus/forward-to-leader.ts';
 import { isRecovering } from './consensus/recover-quorum.ts';
 import { transferLeadership } from './consensus/transfer-leadership.ts';
-import { EventBackfill } from './events/backfill.ts';
+import { backfillEvents } from './events/backfill.ts';
 import type { Applied, Fsm } from './fsm/fsm.ts';
 import type { GossipView } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
@@ -94,7 +95,7 @@ export class Server {
   #address: Endpoint | null = null;
   #consensus: Consensus | null = null;
   #leaderTasks: LeaderTasks | null = null;
-  #backfill: EventBackfill | null = null;
+  #stopBackfill = async (): Promise<void> => {};
   #quorumAlarm: QuorumAlarm | null = null;
   #leftMs = Number.NEGATIVE_INFINITY;
   #stopGossip: () => void = () => {};
@@ -201,7 +202,7 @@ export class Server {
     this.#stopping.abort();
     this.#leaderTasks?.stop();
     this.#quorumAlarm?.stop();
-    await this.#backfill?.stop();
+    await this.#stopBackfill();
     await consensus?.stop();
     await this.#transport.stop();
   }
@@ -318,8 +319,8 @@ export class Server {
     consensus.raftNode.onSoftState((softState) => this.#onSoftState(softState));
     consensus.raftNode.start();
     const { events } = consensus;
-    this.#backfill = new EventBackfill({ events, clock, logger, otherServers: () => this.#others(), rpc });
-    this.#backfill.start();
+    const backfill = { events, clock, logger, otherServers: () => this.#others(), rpc };
+    this.#stopBackfill = startTask((signal) => backfillEvents(backfill, signal));
     this.#startQuorumAlarm(consensus);
     this.#followAddresses();
     for (const listener of this.#onCluster) listener(consensus);
@@ -373,7 +374,7 @@ export class Server {
     }
     this.#ports.logger.warn('deleted the corrupt Raft log; copying it again from the leader');
     this.#consensus = null;
-    await this.#backfill?.stop();
+    await this.#stopBackfill();
     await consensus.stop();
     await Consensus.wipe(this.#ports.disk, this.#folders());
     await this.#enter(identity);

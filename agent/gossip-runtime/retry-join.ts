@@ -3,8 +3,9 @@
  * and then at the configured interval. The addresses of `start_join` are tried once, before the others.
  */
 import { messageOf } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
+import { sleep } from '../../proto/notifier.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { JoinResult } from '../gossip/membership.ts';
 
@@ -25,8 +26,7 @@ export class RetryJoin {
   readonly #logger: Logger;
   #config: JoinConfig;
   #retryMs = firstRetryMs;
-  #timer: Timer | null = null;
-  #stopped = false;
+  readonly #stopping = new AbortController();
   #wasAlone = false;
   #hasTried = false;
 
@@ -46,8 +46,7 @@ export class RetryJoin {
   }
 
   stop(): void {
-    this.#stopped = true;
-    this.#timer?.cancel();
+    this.#stopping.abort();
   }
 
   /** After a reload. */
@@ -63,11 +62,15 @@ export class RetryJoin {
         this.#logger.warn(`cannot join ${address}: ${message}`);
       }
     }
-    if (!this.#stopped) await this.#attempt(gossip);
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      const waitMs = this.#retryMs;
+      await this.#attempt(gossip, waitMs);
+      await sleep(this.#clock, waitMs, signal);
+    }
   }
 
-  async #attempt(gossip: RetryJoinGossip): Promise<void> {
-    const waitMs = this.#retryMs;
+  async #attempt(gossip: RetryJoinGossip, waitMs: number): Promise<void> {
     // The first attempt is always made: a known server may have restarted at the same time and know no other member yet.
     if (this.#hasTried && gossip.hasServer()) {
       if (this.#wasAlone) this.#logger.info('found a server');
@@ -78,14 +81,12 @@ export class RetryJoin {
       await this.#join(gossip, waitMs);
     }
     this.#hasTried = true;
-    if (this.#stopped) return;
-    this.#timer = this.#clock.after(waitMs, () => void this.#attempt(gossip));
   }
 
   async #join(gossip: RetryJoinGossip, waitMs: number): Promise<void> {
     const addresses = this.#config.retryJoin;
     const failures = await failedJoins(gossip, addresses);
-    if (this.#stopped || gossip.hasServer()) return;
+    if (this.#stopping.signal.aborted || gossip.hasServer()) return;
     const wasAlone = this.#wasAlone;
     this.#wasAlone = true;
     // The members that responded may need a moment to tell this agent about the servers.

@@ -3,10 +3,11 @@
 import { CheckRunner } from '../../checks/runner.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
-import type { Clock, Disk, Random, Timer } from '../../proto/host.ts';
+import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
+import { every } from '../../proto/tasks.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { DefinitionChange } from '../config/reload/config-diff.ts';
@@ -50,7 +51,7 @@ export class LocalRuntime {
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
   readonly #states: StoredValue<readonly SavedCheck[]>;
-  #timer: Timer | null = null;
+  readonly #stopping = new AbortController();
   #keepsResults = true;
 
   constructor(ports: LocalRuntimePorts, { store, rows, journal, found, registrations }: Opened) {
@@ -139,7 +140,7 @@ export class LocalRuntime {
 
   start(settings: LocalSettings): void {
     this.services.start(settings);
-    this.#saveSoon();
+    void every({ clock: this.#clock, signal: this.#stopping.signal, intervalMs: saveMs }, () => this.#save());
   }
 
   /** After a reload. */
@@ -150,18 +151,11 @@ export class LocalRuntime {
   }
 
   async stop(): Promise<void> {
-    this.#timer?.cancel();
+    this.#stopping.abort();
     await this.services.stop();
     this.#save();
     await this.journal.close();
     await this.store.close();
-  }
-
-  #saveSoon(): void {
-    this.#timer = this.#clock.after(saveMs, () => {
-      this.#save();
-      this.#saveSoon();
-    });
   }
 
   #save(): void {

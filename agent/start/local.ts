@@ -3,10 +3,11 @@
 import type { CheckTypes } from '../../checks/types/check-type.ts';
 import { checkTypes } from '../../checks/types/index.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import { startTask } from '../../proto/tasks.ts';
 import { AgentTokens } from '../acl/agent-tokens.ts';
 import { AgentCheck, diskCheck } from '../local/agent-checks.ts';
 import { aliasChecksFromCatalog } from '../local/alias-checks.ts';
-import { ClockJumps } from '../local/clock-jumps.ts';
+import { reportClockJumps } from '../local/clock-jumps.ts';
 import { LocalRuntime } from '../local/local-runtime.ts';
 import { redactCheckOutput } from '../local/redact-output.ts';
 import { leaderClock } from '../server-client/clock-offset.ts';
@@ -38,8 +39,8 @@ export async function openLocal(context: AgentContext, rpc: () => Rpc): Promise<
     isOutage: () => isOutage(rpc()),
   });
   running.onStop(() => local.stop());
-  const clockJumps = new ClockJumps({ clock, logger, record: local.record.bind(local) });
-  running.onStop(() => clockJumps.stop());
+  const record = local.record.bind(local);
+  running.onStop(startTask((signal) => reportClockJumps({ clock, logger, record }, signal)));
   const agentTokens =
     config.acl === null
       ? null

@@ -5,11 +5,12 @@
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { everyEvent } from '../../proto/filter/event-filter.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { ServerId } from '../../proto/raft.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import { every } from '../../proto/tasks.ts';
 import { StoredEvent } from './event-cache.ts';
 import type { EventLog } from './event-log.ts';
 
@@ -47,81 +48,60 @@ export async function* fetchFromPeers(
   }
 }
 
-export interface BackfillPorts extends OtherServers {
+export interface BackfillOptions extends OtherServers {
   readonly events: EventLog;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /** Time between two checks for missing events; a snapshot can arrive at any time. */
-const lookMs = 1_000;
+const intervalMs = 1_000;
 /** Number of events per write. */
 const batchMax = 256;
 
-export class EventBackfill {
-  readonly #ports: BackfillPorts;
-  readonly #abort = new AbortController();
-  #timer: Timer | null = null;
-  #work: Promise<void> = Promise.resolve();
+export function backfillEvents(options: BackfillOptions, signal: AbortSignal): Promise<void> {
+  return every({ clock: options.clock, signal, intervalMs }, () => fill(options, signal));
+}
 
-  constructor(ports: BackfillPorts) {
-    this.#ports = ports;
+async function fill(options: BackfillOptions, signal: AbortSignal): Promise<void> {
+  const { events, logger } = options;
+  const missing = events.missing;
+  if (missing === null) return;
+  try {
+    await fetchRange(options, missing.from - 1, missing.to, signal);
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    logger.warn(`cannot fetch events ${missing.from} to ${missing.to} yet: ${messageOf(error)}`);
   }
+  if (events.missing === null)
+    logger.info(`fetched events ${missing.from} to ${missing.to} from another server`);
+}
 
-  start(): void {
-    this.#timer = this.#ports.clock.after(lookMs, () => {
-      this.#work = this.#fill().then(() => {
-        if (!this.#abort.signal.aborted) this.start();
-      });
-    });
+async function fetchRange(
+  options: BackfillOptions,
+  after: number,
+  to: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const { events } = options;
+  let batch: StoredEvent[] = [];
+  for await (const event of fetchFromPeers(options, { after, logId: events.logId }, signal)) {
+    batch.push(StoredEvent.from(event));
+    if (batch.length < batchMax && event.Offset < to) continue;
+    if (!(await keep(events, batch))) return;
+    batch = [];
+    if (event.Offset >= to) return;
   }
+  if (batch.length > 0) await keep(events, batch);
+}
 
-  async stop(): Promise<void> {
-    this.#abort.abort();
-    this.#timer?.cancel();
-    await this.#work;
-  }
-
-  async #fill(): Promise<void> {
-    const { events, logger } = this.#ports;
-    const missing = events.missing;
-    if (missing === null) return;
-    try {
-      await this.#fetch(missing.from - 1, missing.to);
-    } catch (error) {
-      if (!isExpected(error)) throw error;
-      logger.warn(`cannot fetch events ${missing.from} to ${missing.to} yet: ${messageOf(error)}`);
-    }
-    if (events.missing === null)
-      logger.info(`fetched events ${missing.from} to ${missing.to} from another server`);
-  }
-
-  async #fetch(after: number, to: number): Promise<void> {
-    const { events } = this.#ports;
-    let batch: StoredEvent[] = [];
-    for await (const event of fetchFromPeers(
-      this.#ports,
-      { after, logId: events.logId },
-      this.#abort.signal,
-    )) {
-      batch.push(StoredEvent.from(event));
-      if (batch.length < batchMax && event.Offset < to) continue;
-      if (!(await this.#keep(batch))) return;
-      batch = [];
-      if (event.Offset >= to) return;
-    }
-    if (batch.length > 0) await this.#keep(batch);
-  }
-
-  /** False when the missing range has changed, because events were trimmed or the log was reset. */
-  async #keep(batch: readonly StoredEvent[]): Promise<boolean> {
-    const { events } = this.#ports;
-    const missing = events.missing;
-    const fitting = batch.filter(
-      ({ offset }) => missing !== null && offset >= missing.from && offset <= missing.to,
-    );
-    if (fitting[0]?.offset !== missing?.from) return false;
-    await events.backfill(fitting);
-    return true;
-  }
+/** False when the missing range has changed, because events were trimmed or the log was reset. */
+async function keep(events: EventLog, batch: readonly StoredEvent[]): Promise<boolean> {
+  const missing = events.missing;
+  const fitting = batch.filter(
+    ({ offset }) => missing !== null && offset >= missing.from && offset <= missing.to,
+  );
+  if (fitting[0]?.offset !== missing?.from) return false;
+  await events.backfill(fitting);
+  return true;
 }

@@ -4,13 +4,14 @@
  *     seen in gossip ──cluster identity──▶ learner ──healthy for 10 s──▶ voter (replaces a dead voter, if there is one)
  */
 
-import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
+import { ExpectedError } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Membership, ServerId } from '../../proto/raft.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
 import type { AutopilotConfig } from '../../proto/schema/command.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
+import { every, onAbort } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import type { KnownServer } from '../fsm/state.ts';
 import { type GossipMember, type GossipView, memberWithId } from '../gossip-view.ts';
@@ -87,9 +88,6 @@ const pollMs = 50;
 export class Autopilot {
   readonly #ports: AutopilotPorts;
   readonly #defaults: AutopilotLimits;
-  #timer: Timer | null = null;
-  #leading = false;
-  #running = false;
   /** Since when each server has been healthy, unhealthy or dead without interruption. */
   readonly #healthySince = new Map<ServerId, number>();
   readonly #unhealthySince = new Map<ServerId, number>();
@@ -127,18 +125,18 @@ export class Autopilot {
     };
   }
 
-  start(): void {
-    if (this.#leading) return;
-    this.#leading = true;
-    this.#schedule(0);
-  }
-
-  stop(): void {
-    this.#leading = false;
-    this.#timer?.cancel();
-    this.#healthySince.clear();
-    this.#unhealthySince.clear();
-    this.#deadSince.clear();
+  /** Runs until `signal` aborts at the end of the term. */
+  start(signal: AbortSignal): void {
+    const { clock, logger } = this.#ports;
+    const { intervalMs } = this.#defaults;
+    const onError = ({ message }: Error) =>
+      logger.debug(`cannot change the Raft configuration yet: ${message}`);
+    void every({ clock, signal, intervalMs, firstMs: 0, onError }, () => this.#run());
+    onAbort(signal, () => {
+      this.#healthySince.clear();
+      this.#unhealthySince.clear();
+      this.#deadSince.clear();
+    });
   }
 
   /**
@@ -202,27 +200,6 @@ export class Autopilot {
         lastIndex: isSelf ? status.lastIndex : (peer?.match ?? 0),
       };
     });
-  }
-
-  #schedule(delayMs: number): void {
-    this.#timer = this.#ports.clock.after(delayMs, () => {
-      if (!this.#leading) return;
-      this.#schedule(this.#limits.intervalMs);
-      void this.#runOnce();
-    });
-  }
-
-  async #runOnce(): Promise<void> {
-    if (this.#running) return;
-    this.#running = true;
-    try {
-      await this.#run();
-    } catch (error) {
-      if (!isExpected(error)) throw error;
-      this.#ports.logger.debug(`cannot change the Raft configuration yet: ${messageOf(error)}`);
-    } finally {
-      this.#running = false;
-    }
   }
 
   /**

@@ -9,6 +9,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { CursorStatus } from '../../proto/rpc.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
+import { onAbort } from '../../proto/tasks.ts';
 import { countEvents } from '../fsm/offset-gaps.ts';
 import type { State } from '../fsm/state.ts';
 
@@ -118,11 +119,13 @@ export class CursorLeases {
     this.#ports = ports;
   }
 
-  start(): void {
+  /** Runs until `signal` aborts at the end of the term. */
+  start(signal: AbortSignal): void {
     this.#allReservedUntilMs = this.#ports.clock.nowMs() + returnAfterElectionMs;
+    onAbort(signal, () => this.#stop());
   }
 
-  stop(): void {
+  #stop(): void {
     for (const lease of this.#leases.values()) lease.revoke(new ExpectedError('NOT_LEADER'));
     this.#leases.clear();
     this.#writtenMs.clear();

@@ -7,6 +7,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { NodeAbsence } from '../../proto/rpc.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
+import { onAbort } from '../../proto/tasks.ts';
 import { isExitRecorded } from '../fsm/commands/absences.ts';
 import type { State } from '../fsm/state.ts';
 
@@ -36,15 +37,16 @@ export class MissedAbsences {
     this.#startedMs = ports.clock.nowMs();
   }
 
-  start(): void {
-    if (this.#leadingSinceMs !== null) return;
+  /** Runs until `signal` aborts at the end of the term. */
+  start(signal: AbortSignal): void {
     this.#leadingSinceMs = this.#ports.clock.nowMs();
     const { events, catalog } = this.#ports.state();
     this.#earlierLeaderMs = events.timeMs;
     this.#absent = new Set(catalog.nodes().flatMap(({ name, state }) => (state === 'alive' ? [] : [name])));
+    onAbort(signal, () => this.#stop());
   }
 
-  stop(): void {
+  #stop(): void {
     this.#leadingSinceMs = null;
   }
 

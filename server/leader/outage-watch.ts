@@ -4,28 +4,17 @@
  */
 import { isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
-import type { CommandBody } from '../../proto/schema/command.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import { every } from '../../proto/tasks.ts';
 import type { StoredEvent } from '../events/event-cache.ts';
 import type { EventLog } from '../events/event-log.ts';
-import { levelOf } from '../fsm/command-level.ts';
-import type { State } from '../fsm/state.ts';
 import {
   type OutageReport,
   type OutageSettings,
   outageDefaults,
   surveyOutages,
 } from '../notify/suppression/outage-guard.ts';
-
-export interface OutageWatchPorts {
-  readonly clock: Clock;
-  readonly events: Pick<EventLog, 'last' | 'readRecent'>;
-  state(): Readonly<State>;
-  /** The current configuration; undefined without `notify`. */
-  settings(): OutageSettings | undefined;
-  propose(body: CommandBody): Promise<unknown>;
-}
+import type { LeaderContext } from './context.ts';
 
 const intervalMs = 1_000;
 /** Without new failures, a lasting outage is looked at after this time. */
@@ -36,106 +25,81 @@ const eventsBefore = 1_000;
 /** Names in the event. */
 const membersMax = 100;
 
-export class OutageWatch {
-  readonly #ports: OutageWatchPorts;
-  #timer: Timer | null = null;
+export function watchOutages(leader: LeaderContext, signal: AbortSignal): Promise<void> {
+  const { clock, events, notify, state } = leader;
   /** Offset of the last event that was counted. */
-  #position = 0;
+  let position = Math.max(0, events.last - eventsBefore);
   /** Times of failures, Unix milliseconds, not older than `withinMs`. */
-  #failuresMs: number[] = [];
-  #surveyedMs = 0;
-
-  constructor(ports: OutageWatchPorts) {
-    this.#ports = ports;
-  }
-
-  get #settings(): OutageSettings {
-    return this.#ports.settings() ?? outageDefaults;
-  }
-
-  start(): void {
-    this.stop();
-    this.#position = Math.max(0, this.#ports.events.last - eventsBefore);
-    this.#failuresMs = [];
-    this.#schedule();
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-  }
-
-  #schedule(): void {
-    const timer = this.#ports.clock.after(intervalMs, async () => {
-      await this.#look();
-      if (this.#timer === timer) this.#schedule();
-    });
-    this.#timer = timer;
-  }
-
-  async #look(): Promise<void> {
-    const { clock, state, propose } = this.#ports;
+  let failuresMs: number[] = [];
+  let surveyedMs = 0;
+  return every({ clock, signal, intervalMs }, async () => {
     const nowMs = clock.wallMs();
-    const { withinMs, min } = this.#settings;
-    const isNew = this.#countFailures(nowMs - withinMs);
-    const isLasting = state().outages.size > 0 && nowMs - this.#surveyedMs >= lastingMs;
-    if (!isLasting && !(isNew && this.#failuresMs.length >= min)) return;
-    if (state().level < levelOf('outage.begin')) return;
-    this.#surveyedMs = nowMs;
-    const { begun, ended } = await this.#survey(nowMs);
-    try {
-      for (const { scope, failing, total } of ended) {
-        await propose({ kind: 'outage.end', v: 1, scope, failing, total });
-      }
-      for (const { scope, members, total } of begun) {
-        const counts = { failing: members.length, total, withinMs };
-        await propose({
-          kind: 'outage.begin',
-          v: 1,
-          scope,
-          members: members.slice(0, membersMax),
-          ...counts,
-        });
-      }
-    } catch (error) {
-      // The next look, perhaps of another leader, finds the same.
-      if (!isExpected(error)) throw error;
-    }
-  }
+    const settings = notify.config()?.outage ?? outageDefaults;
+    const addedMs = failureTimesAfter(events, position);
+    position = Math.max(position, events.last);
+    failuresMs = [...failuresMs, ...addedMs].filter((timeMs) => timeMs >= nowMs - settings.withinMs);
+    const mayBegin = addedMs.length > 0 && failuresMs.length >= settings.min;
+    const isLasting = state().outages.size > 0 && nowMs - surveyedMs >= lastingMs;
+    if (!mayBegin && !isLasting) return;
+    surveyedMs = nowMs;
+    await write(leader, await survey(leader, settings, nowMs), settings);
+  });
+}
 
-  async #survey(nowMs: number): Promise<OutageReport> {
-    const { clock, state } = this.#ports;
-    const slices = new TimeSlices(clock);
-    const survey = surveyOutages(state(), this.#settings, nowMs);
-    for (;;) {
-      const step = slices.run(() => survey.next());
-      if (step.done) return step.value;
-      await slices.next();
-    }
+async function survey(
+  { clock, state }: LeaderContext,
+  settings: OutageSettings,
+  nowMs: number,
+): Promise<OutageReport> {
+  const slices = new TimeSlices(clock);
+  const steps = surveyOutages(state(), settings, nowMs);
+  for (;;) {
+    const step = slices.run(() => steps.next());
+    if (step.done) return step.value;
+    await slices.next();
   }
+}
 
-  /** Reads the new events. Returns whether there was a failure among them. */
-  #countFailures(fromMs: number): boolean {
-    const { last } = this.#ports.events;
-    const before = this.#failuresMs.length;
-    while (this.#position < last) {
-      const found = this.#read();
-      for (const { event } of found) if (isFailure(event)) this.#failuresMs.push(Date.parse(event.Time));
-      this.#position = found.at(-1)?.offset ?? last;
-    }
-    const isNew = this.#failuresMs.length > before;
-    this.#failuresMs = this.#failuresMs.filter((timeMs) => timeMs >= fromMs);
-    return isNew;
+async function write(
+  { propose }: LeaderContext,
+  { begun, ended }: OutageReport,
+  { withinMs }: OutageSettings,
+): Promise<void> {
+  for (const { scope, failing, total } of ended) {
+    await propose({ kind: 'outage.end', v: 1, scope, failing, total });
   }
+  for (const { scope, members, total } of begun) {
+    await propose({
+      kind: 'outage.begin',
+      v: 1,
+      scope,
+      members: members.slice(0, membersMax),
+      failing: members.length,
+      total,
+      withinMs,
+    });
+  }
+}
 
-  /** Events that are no longer in memory are too old. */
-  #read(): readonly StoredEvent[] {
-    try {
-      return this.#ports.events.readRecent(this.#position, page) ?? [];
-    } catch (error) {
-      if (!isExpected(error)) throw error;
-      return [];
-    }
+/** Unix milliseconds of the failures from this offset to the end of the log. */
+function failureTimesAfter(events: EventLog, offset: number): number[] {
+  const timesMs: number[] = [];
+  let position = offset;
+  while (position < events.last) {
+    const found = readPage(events, position);
+    for (const { event } of found) if (isFailure(event)) timesMs.push(Date.parse(event.Time));
+    position = found.at(-1)?.offset ?? events.last;
+  }
+  return timesMs;
+}
+
+/** Events that are no longer in memory are too old. */
+function readPage(events: EventLog, after: number): readonly StoredEvent[] {
+  try {
+    return events.readRecent(after, page) ?? [];
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return [];
   }
 }
 

@@ -2,74 +2,30 @@
  * Raises the command level of the cluster once every voter and learner has announced a higher one. The level never falls:
  * a server that supports only a lower one cannot join any more.
  */
-import { isExpected } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
-import type { Membership, ServerId } from '../../proto/raft.ts';
-import type { Rpc } from '../../proto/rpc.ts';
-import type { CommandBody } from '../../proto/schema/command.ts';
-
-export interface CommandLevelRaiserPorts {
-  readonly id: ServerId;
-  readonly clock: Clock;
-  /** Highest command level that this server can apply. */
-  readonly own: number;
-  /** Command level of the cluster. */
-  agreed(): number;
-  membership(): Membership;
-  rpc(server: ServerId): Rpc;
-  propose(body: CommandBody): Promise<unknown>;
-}
+import type { ServerId } from '../../proto/raft.ts';
+import { retryUntilDone } from '../../proto/tasks.ts';
+import type { LeaderContext } from './context.ts';
 
 const intervalMs = 1_000;
 const callTimeoutMs = 2_000;
 
-export class CommandLevelRaiser {
-  readonly #ports: CommandLevelRaiserPorts;
-  #timer: Timer | null = null;
-
-  constructor(ports: CommandLevelRaiserPorts) {
-    this.#ports = ports;
-  }
-
-  start(): void {
-    this.stop();
-    this.#schedule(0);
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-  }
-
-  #schedule(delayMs: number): void {
-    if (this.#ports.agreed() >= this.#ports.own) return;
-    const timer = this.#ports.clock.after(delayMs, async () => {
-      await this.#raise();
-      if (this.#timer === timer) this.#schedule(intervalMs);
-    });
-    this.#timer = timer;
-  }
-
-  async #raise(): Promise<void> {
-    const { agreed, membership, propose } = this.#ports;
+export function raiseCommandLevel(leader: LeaderContext, signal: AbortSignal): Promise<void> {
+  const { clock, state, membership, propose } = leader;
+  return retryUntilDone({ clock, signal, intervalMs, firstMs: 0 }, async () => {
+    if (state().level >= leader.commandLevel) return true;
     const { voters, outgoing, learners } = membership();
-    try {
-      const all = new Set([...voters, ...(outgoing ?? []), ...learners]);
-      const level = Math.min(...(await Promise.all([...all].map((id) => this.#levelOf(id)))));
-      // A server that was added during the calls has not been asked: the next run includes it.
-      const now = membership();
-      const isSame = [...now.voters, ...now.learners].every((id) => all.has(id));
-      if (isSame && level > agreed()) await propose({ kind: 'level.raise', v: 1, level });
-    } catch (error) {
-      // A server did not answer: the next run asks again.
-      if (!isExpected(error)) throw error;
-    }
-  }
+    const all = new Set([...voters, ...(outgoing ?? []), ...learners]);
+    const level = Math.min(...(await Promise.all([...all].map((id) => announcedLevel(leader, id)))));
+    // A server that was added during the calls has not been asked: the next run includes it.
+    const now = membership();
+    const isSame = [...now.voters, ...now.learners].every((id) => all.has(id));
+    if (isSame && level > state().level) await propose({ kind: 'level.raise', v: 1, level });
+    return false;
+  });
+}
 
-  async #levelOf(id: ServerId): Promise<number> {
-    const { own, rpc } = this.#ports;
-    if (id === this.#ports.id) return own;
-    const { level } = await rpc(id).call('bootstrap.status', {}, { timeoutMs: callTimeoutMs });
-    return level;
-  }
+async function announcedLevel(leader: LeaderContext, id: ServerId): Promise<number> {
+  if (id === leader.id) return leader.commandLevel;
+  const { level } = await leader.rpc(id).call('bootstrap.status', {}, { timeoutMs: callTimeoutMs });
+  return level;
 }

@@ -12,6 +12,7 @@ import type { CommandBody } from '../../proto/schema/command.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { MemberReport } from '../../proto/schema/member-report.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
+import { onAbort } from '../../proto/tasks.ts';
 import type { State } from '../fsm/state.ts';
 import { type GossipChange, type GossipMember, type GossipView, isUp } from '../gossip-view.ts';
 import { FailureEvidence, type ReportedEvidence } from './failure-evidence.ts';
@@ -79,17 +80,16 @@ export class Reconcile {
     this.#unknown = new UnknownNodes({ gossip, clock, alive, onGone }, this.#limits.unknownMs);
   }
 
-  /** Called when this server becomes leader. */
-  start(): void {
-    if (this.#leading !== null) return;
+  /** Runs until `signal` aborts at the end of the term. */
+  start(signal: AbortSignal): void {
     const { clock, gossip } = this.#ports;
     const stop = gossip.onChange((news) => this.#receiveNews(news));
     this.#leading = { timer: null, sinceMs: clock.wallMs(), stop };
     this.#compare();
+    onAbort(signal, () => this.#stop());
   }
 
-  /** Called when this server is no longer leader, or stops. */
-  stop(): void {
+  #stop(): void {
     this.#leading?.timer?.cancel();
     this.#leading?.stop();
     this.#leading = null;

@@ -4,13 +4,14 @@
  * of the agent removes it, like every check that the agent does not have.
  */
 import { isExpected, messageOf } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { CommandBody } from '../../proto/schema/command.ts';
 import { agentSync } from '../../proto/schema/constants.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
+import { every } from '../../proto/tasks.ts';
 import type { State } from '../fsm/state.ts';
 import type { GossipView } from '../gossip-view.ts';
 
@@ -30,20 +31,14 @@ export class SyncWatch {
   readonly #ports: SyncWatchPorts;
   /** Time until a node is reported, by name. It is counted in ticks, so that a pause of this server does not count. */
   #remainingMs = new Map<string, number>();
-  #timer: Timer | null = null;
 
   constructor(ports: SyncWatchPorts) {
     this.#ports = ports;
   }
 
-  start(): void {
-    this.#timer ??= this.#ports.clock.after(tickMs, () => this.#tick());
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
+  start(signal: AbortSignal): void {
     this.#remainingMs.clear();
+    void every({ clock: this.#ports.clock, signal, intervalMs: tickMs }, () => this.#tick());
   }
 
   /** The catalog has accepted changes of this agent, or has the same services and checks. */
@@ -52,8 +47,7 @@ export class SyncWatch {
   }
 
   #tick(): void {
-    const { clock, gossip, state } = this.#ports;
-    this.#timer = clock.after(tickMs, () => this.#tick());
+    const { gossip, state } = this.#ports;
     const { catalog } = state();
     const members = gossip.members();
     // An agent may know more members than this server, and then has a longer interval.

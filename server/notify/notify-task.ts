@@ -1,6 +1,7 @@
 /** Notifies the receivers about problems while this server is the leader. The next leader continues from the records in Raft. */
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
+import { onAbort } from '../../proto/tasks.ts';
 import type { NotifyCore } from './core.ts';
 import type { Receiver } from './notification.ts';
 import { NotifyRun, type NotifyRunPorts } from './notify-run.ts';
@@ -34,13 +35,14 @@ export class NotifyTask {
     return this.#run?.core ?? null;
   }
 
-  start(): void {
-    if (this.#isLeader) return;
+  /** Runs until `signal` aborts at the end of the term. */
+  start(signal: AbortSignal): void {
     this.#isLeader = true;
     this.#begin();
+    onAbort(signal, () => this.#stop());
   }
 
-  stop(): void {
+  #stop(): void {
     this.#isLeader = false;
     this.#run?.stop();
     this.#run = null;

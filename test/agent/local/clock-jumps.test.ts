@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { ClockJumps } from '../../../agent/local/clock-jumps.ts';
+import { reportClockJumps } from '../../../agent/local/clock-jumps.ts';
 import type { JournalDraft } from '../../../proto/schema/journal.ts';
+import { startTask } from '../../../proto/tasks.ts';
 import { silent } from '../../server/fakes.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { VirtualProcess } from '../../sim/machine/process.ts';
@@ -9,7 +10,9 @@ test('a jump of the wall clock is recorded once, small corrections are not', asy
   const world = new VirtualClock();
   const clock = new VirtualProcess(world);
   const records: JournalDraft[] = [];
-  const clockJumps = new ClockJumps({ clock, logger: silent, record: (draft) => records.push(draft) });
+  const stop = startTask((signal) =>
+    reportClockJumps({ clock, logger: silent, record: (draft) => records.push(draft) }, signal),
+  );
   await world.settleFor(60_000);
   clock.wallAheadMs = 2_000;
   await world.settleFor(60_000);
@@ -22,5 +25,5 @@ test('a jump of the wall clock is recorded once, small corrections are not', asy
     { event: 'agent.clock_jumped', output: 'the wall clock of this host jumped forward by 2h0m0s' },
     { event: 'agent.clock_jumped', output: 'the wall clock of this host jumped backward by 2h0m2s' },
   ]);
-  clockJumps.stop();
+  await stop();
 });

@@ -7,12 +7,14 @@ import { FsmHarness } from '../fsm-harness.ts';
 const pager = 'pager';
 const never = new AbortController().signal;
 
+let term: AbortController;
 let clock: VirtualClock;
 let harness: FsmHarness;
 let proposed: CommandBody[];
 let leases: CursorLeases;
 
 beforeEach(() => {
+  term = new AbortController();
   clock = new VirtualClock();
   harness = new FsmHarness();
   proposed = [];
@@ -149,10 +151,11 @@ test('a subscriber that reconnects is preferred to a waiting one', async () => {
   const order: string[] = [];
   const claim = (name: string, after: number | null) =>
     void leases.claim(pager, never, after).then(() => order.push(name));
-  leases.stop();
+  leases.start(term.signal);
+  term.abort();
   claim('standby', null);
   await clock.settleFor(1_000);
-  leases.start();
+  leases.start(never);
   await clock.settleFor(600);
   claim('reader of the former leader', 4);
   await clock.settleFor(60_000);
@@ -177,7 +180,8 @@ test('a cursor is reserved for a moment after its subscriber disconnected', asyn
 
 test('subscribers lose their cursors with the leadership', async () => {
   const lease = await leases.claim(pager, never);
-  leases.stop();
+  leases.start(term.signal);
+  term.abort();
   expect(() => lease!.accepted()).toThrow(expect.objectContaining({ code: 'NOT_LEADER' }));
 });
 

@@ -4,12 +4,14 @@ import { MissedAbsences } from '../../../server/leader/missed-absences.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { checkOf, FsmHarness, put } from '../fsm-harness.ts';
 
+let term: AbortController;
 let clock: VirtualClock;
 let harness: FsmHarness;
 let absences: MissedAbsences;
 
 /** A server that has run for an hour and has just become leader. */
 beforeEach(async () => {
+  term = new AbortController();
   clock = new VirtualClock();
   harness = new FsmHarness();
   harness.timeMs = clock.wallMs();
@@ -37,7 +39,7 @@ function absenceOf(goneAgoMs: number, returnedAgoMs: number): NodeAbsence {
 const agoOf = (text: string) => clock.wallMs() - Date.parse(text);
 
 test('an absence before this server led becomes two events with their own times', async () => {
-  absences.start();
+  absences.start(term.signal);
   await absences.receive([absenceOf(60_000, 20_000)], true);
   const [failed, recovered] = harness.events;
   expect(failed).toMatchObject({
@@ -54,7 +56,7 @@ test('an absence before this server led becomes two events with their own times'
 test('a node that left and rejoined loses its rows and gets them back', async () => {
   harness.journal('web', [put(1, checkOf('http'))]);
   harness.newEvents();
-  absences.start();
+  absences.start(term.signal);
   await absences.receive([{ ...absenceOf(60_000, 20_000), state: 'left', evidence: null }], true);
   expect(harness.events.slice(-3).map(({ Cause, ObservedAt }) => [Cause, agoOf(ObservedAt)])).toEqual([
     ['late', 60_000],
@@ -70,7 +72,7 @@ test('a node that left and rejoined loses its rows and gets them back', async ()
 });
 
 test('reports of several agents emit each event once', async () => {
-  absences.start();
+  absences.start(term.signal);
   const [first, second] = [absenceOf(60_000, 50_000), absenceOf(40_000, 20_000)];
   await absences.receive([second], true);
   await absences.receive([absenceOf(59_500, 49_000), absenceOf(40_700, 20_300)], true);
@@ -84,14 +86,14 @@ test('an absence that an earlier leader wrote is not written again', async () =>
   harness.alive('web');
   await clock.settleFor(30_000);
   harness.newEvents();
-  absences.start();
+  absences.start(term.signal);
   await absences.receive([absenceOf(30_000, 28_000)], true);
   expect(harness.newEvents()).toEqual([]);
 });
 
 test('reports of other agents are ignored for times that this server observed', async () => {
   await expect(absences.receive([absenceOf(60_000, 20_000)], true)).rejects.toThrow();
-  absences.start();
+  absences.start(term.signal);
   await absences.receive([absenceOf(60_000, 20_000)], false);
   await clock.settleFor(60_000);
   await absences.receive([absenceOf(30_000, 20_000)], true);
@@ -109,7 +111,7 @@ test('nodes that an earlier leader saw alive did not fail, although a server wit
     state: () => harness.fsm.state,
     propose: async (body) => void harness.commit(body),
   });
-  absences.start();
+  absences.start(term.signal);
   await absences.receive([absenceOf(300_000, 1_000)], false);
   await absences.receive([absenceOf(300_000, 1_000)], true);
   expect(harness.newEvents()).toEqual([]);
@@ -121,7 +123,7 @@ test('a failure that is in the log is not written again when this server learned
   harness.timeMs = clock.wallMs();
   harness.failed('web');
   await clock.settleFor(50_000);
-  absences.start();
+  absences.start(term.signal);
   harness.alive('web');
   harness.newEvents();
   await absences.receive([absenceOf(30_000, 10_000)], true);

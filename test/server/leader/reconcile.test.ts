@@ -8,6 +8,7 @@ import { checkOf, FsmHarness, identityOf, put } from '../fsm-harness.ts';
 
 const hourMs = 60 * 60 * 1000;
 
+let term: AbortController;
 let clock: VirtualClock;
 let gossip: FakeGossip;
 let harness: FsmHarness;
@@ -17,6 +18,7 @@ let isDeposed: boolean;
 let reconcile: Reconcile;
 
 beforeEach(() => {
+  term = new AbortController();
   clock = new VirtualClock();
   gossip = new FakeGossip();
   harness = new FsmHarness();
@@ -48,7 +50,7 @@ test('a new leader compares all nodes at once', async () => {
   gossip.setMember('web-1', { state: 'failed' });
   gossip.setMember('web-2');
   gossip.setMember('web-3');
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(1_000);
   expect(harness.newEvents()).toEqual(['node.joined >alive', 'node.failed alive>failed']);
   expect(harness.fsm.state.catalog.node('web-3')).toMatchObject({
@@ -60,7 +62,7 @@ test('a new leader compares all nodes at once', async () => {
 
 test('a leaving member is in the catalog, and its failure is an event', async () => {
   gossip.setMember('web-1', { state: 'leaving' });
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(1_000);
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('alive');
   gossip.setMember('web-1', { state: 'failed' });
@@ -70,7 +72,7 @@ test('a leaving member is in the catalog, and its failure is an event', async ()
 
 test('a stopping server that becomes leader does not add its own node again', async () => {
   harness.alive('server-1');
-  reconcile.start();
+  reconcile.start(term.signal);
   gossip.setMember('server-1', { state: 'left' });
   await clock.settleFor(1_000);
   gossip.setMember('server-1', { state: 'leaving' });
@@ -79,8 +81,8 @@ test('a stopping server that becomes leader does not add its own node again', as
 });
 
 test('a server that is not leader writes nothing', async () => {
-  reconcile.start();
-  reconcile.stop();
+  reconcile.start(term.signal);
+  term.abort();
   gossip.setMember('web-1');
   await clock.settleFor(120_000);
   expect(proposed).toEqual([]);
@@ -88,7 +90,7 @@ test('a server that is not leader writes nothing', async () => {
 
 test('a failure waits a moment for the evidence', async () => {
   harness.alive('web-1');
-  reconcile.start();
+  reconcile.start(term.signal);
   gossip.setMember('web-1', { state: 'failed' });
   await clock.settleFor(200);
   expect(proposed).toEqual([]);
@@ -104,7 +106,7 @@ test('a failure waits a moment for the evidence', async () => {
 
 test('late evidence becomes an event that refers to the failure', async () => {
   harness.alive('web-1');
-  reconcile.start();
+  reconcile.start(term.signal);
   gossip.setMember('web-1', { state: 'failed' });
   await clock.settleFor(301);
   expect(harness.events.at(-1)).toMatchObject({ Kind: 'node.failed', Evidence: null, Offset: 2 });
@@ -121,7 +123,7 @@ test('late evidence becomes an event that refers to the failure', async () => {
 test('evidence of the local agent and early evidence need no waiting', async () => {
   harness.alive('web-1');
   harness.alive('web-2');
-  reconcile.start();
+  reconcile.start(term.signal);
   reconcile.receiveEvidence({ node: 'web-2', nodeId: 'id-web-2', incarnation: 1, evidence: 'early' });
   gossip.setMember('web-1', { state: 'failed' }, 'own');
   gossip.setMember('web-2', { state: 'failed' });
@@ -135,7 +137,7 @@ test('evidence of the local agent and early evidence need no waiting', async () 
 
 test('a node that refutes while the evidence is awaited is not marked as failed', async () => {
   harness.alive('web-1');
-  reconcile.start();
+  reconcile.start(term.signal);
   gossip.setMember('web-1', { state: 'failed' });
   await clock.settleFor(100);
   gossip.setMember('web-1', { state: 'alive', incarnation: 2 });
@@ -147,7 +149,7 @@ test('a node that refutes while the evidence is awaited is not marked as failed'
 test('evidence alone does not mark a node as failed', async () => {
   harness.alive('web-1');
   gossip.setMember('web-1');
-  reconcile.start();
+  reconcile.start(term.signal);
   reconcile.receiveEvidence({ node: 'web-1', nodeId: 'id-web-1', incarnation: 1, evidence: 'x' });
   await clock.settleFor(1_000);
   expect(proposed).toEqual([]);
@@ -155,7 +157,7 @@ test('evidence alone does not mark a node as failed', async () => {
 
 test('a second failure during the first proposal is not lost', async () => {
   harness.alive('web-1');
-  reconcile.start();
+  reconcile.start(term.signal);
   gossip.setMember('web-1', { state: 'failed' }, 'first');
   gossip.setMember('web-1', { state: 'alive', incarnation: 2 });
   await clock.settleFor(0);
@@ -169,7 +171,7 @@ test('a leave is not a failure, and an operator can remove a failed node', async
   harness.alive('web-1');
   harness.alive('web-2');
   harness.failed('web-2');
-  reconcile.start();
+  reconcile.start(term.signal);
   gossip.setMember('web-1', { state: 'leaving' });
   gossip.setMember('web-1', { state: 'left' });
   gossip.setMember('web-2', { state: 'left' });
@@ -186,7 +188,7 @@ test('a node that left without a leader gets its event with the time of the leav
   const sinceMs = clock.wallMs();
   gossip.setMember('web-1', { state: 'left', sinceMs });
   await clock.settleFor(20_000);
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(1_000);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.left',
@@ -199,7 +201,7 @@ test('when a name moves to another node id, the previous node has failed', async
   harness.alive('web-1', 'old');
   harness.newEvents();
   gossip.setMember('web-1', { id: 'new' });
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(1_000);
   expect(harness.newEvents()).toEqual(['node.failed alive>failed', 'node.recovered failed>alive']);
   expect(harness.fsm.state.catalog.node('web-1')).toMatchObject({ id: 'new', life: 2 });
@@ -209,7 +211,7 @@ test('a failed node is reaped after 72 hours', async () => {
   harness.elapsedMs = clock.nowMs();
   harness.alive('web-1');
   harness.failed('web-1');
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(71 * hourMs);
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('failed');
   await clock.settleFor(2 * hourMs);
@@ -219,7 +221,7 @@ test('a failed node is reaped after 72 hours', async () => {
 
 test('a node that no member knows fails after a minute', async () => {
   harness.alive('web-1');
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(59_000);
   expect(proposed).toEqual([]);
   await clock.settleFor(2_000);
@@ -229,7 +231,7 @@ test('a node that no member knows fails after a minute', async () => {
 test('a proposal that was rejected, as during a leadership transfer, is repeated after 2 s', async () => {
   isDeposed = true;
   gossip.setMember('web-1');
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(1_900);
   expect(proposed).toHaveLength(1);
   isDeposed = false;
@@ -241,7 +243,7 @@ test('an agent is added to the catalog before its journal is applied', async () 
   harness.journal('web-1', [put(1, checkOf('http'))]);
   harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
   gossip.setMember('web-1', { state: 'left' });
-  reconcile.start();
+  reconcile.start(term.signal);
   await reconcile.ensureNode(identityOf('web-1'));
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('left');
   gossip.setMember('web-1', { state: 'alive' });
@@ -260,7 +262,7 @@ test('gossip changes an external node only when an agent has its name', async ()
   };
   const body = { kind: 'catalog.register' as const, v: 1 as const, service: null, checks: [] };
   harness.commit({ ...body, node: { ...node, skipUpdate: false } });
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(200_000);
   expect(proposed).toEqual([]);
   gossip.setMember('db');
@@ -269,7 +271,7 @@ test('gossip changes an external node only when an agent has its name', async ()
 });
 
 test('a renamed node is added as soon as its old name has failed', async () => {
-  reconcile.start();
+  reconcile.start(term.signal);
   gossip.setMember('old');
   await clock.settleFor(1_000);
   gossip.setMember('new', { id: 'id-old' });
@@ -286,7 +288,7 @@ test('a failure before there was a leader has the time at which gossip saw it', 
   const sinceMs = clock.wallMs();
   gossip.setMember('web-1', { state: 'failed', sinceMs });
   await clock.settleFor(60_000);
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(1_000);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.failed',
@@ -305,7 +307,7 @@ test('other members report failures that this leader did not see', async () => {
     { ...report, name: 'up', id: 'id-up', state: 'alive', agoMs: 500, from: 'db-2' },
     { ...report, name: 'reused', id: 'id-of-another-host', state: 'failed' },
   ];
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(3_000);
   const stateOf = (name: string) => harness.fsm.state.catalog.node(name)?.state;
   expect(['failed', 'left', 'up', 'reused'].map(stateOf)).toEqual(['failed', 'left', 'alive', 'alive']);
@@ -323,7 +325,7 @@ test.each(['failed', 'left'] as const)(
     harness.commit({ kind: 'node.alive', v: 1, identity: identityOf('web-1'), incarnation: 2 });
     gossip.setMember('web-1', { state, incarnation: 1, sinceMs: 0 });
     gossip.reports = [{ ...report, state: 'alive' }];
-    reconcile.start();
+    reconcile.start(term.signal);
     await clock.settleFor(10_000);
     expect(proposed).toEqual([]);
     gossip.reports = [{ ...report, state }];
@@ -338,7 +340,7 @@ test('a new leader that missed the failure of a node does not report it as recov
   harness.failed('web-1');
   gossip.setMember('web-1', { sinceMs: 0 });
   gossip.reports = [{ ...report, state: 'failed' }];
-  reconcile.start();
+  reconcile.start(term.signal);
   await clock.settleFor(10_000);
   expect(proposed).toEqual([]);
   gossip.reports = [{ ...report, state: 'alive' }];
@@ -351,7 +353,7 @@ test('an agent that gives up a copied node id has not failed, and the other agen
   harness.newEvents();
   gossip.setMember('web-1');
   gossip.setMember('web-2', { id: 'id-web-1' });
-  reconcile.start();
+  reconcile.start(term.signal);
   gossip.setMember('web-1', { id: 'new', copyOf: 'id-web-1' });
   await clock.settleFor(1_000);
   expect(harness.newEvents()).toEqual(['node.reaped alive>', 'node.joined >alive', 'node.joined >alive']);

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { CommandBody } from '../../../proto/schema/command.ts';
-import type { EventCount } from '../../../server/fsm/state.ts';
-import { Retention, type RetentionLimits } from '../../../server/leader/retention.ts';
+import { startTask } from '../../../proto/tasks.ts';
+import type { EventCount, State } from '../../../server/fsm/state.ts';
+import type { RetentionLimits } from '../../../server/leader/context.ts';
+import { trimEvents } from '../../../server/leader/retention.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
 const minuteMs = 60_000;
@@ -23,33 +25,34 @@ function run(
     throw new ExpectedError('NOT_LEADER');
   };
   const elapsedMs = () => clock.nowMs();
-  const retention = new Retention({ clock, elapsedMs, events: () => events, propose }, limits);
-  return { clock, retention, proposed, start: () => clock.settleFor(days * dayMs) };
+  const leader = { clock, elapsedMs, retention: limits, state: () => ({ events }) as State, propose };
+  const lead = () => startTask((signal) => trimEvents(leader, signal));
+  return { clock, lead, proposed, start: () => clock.settleFor(days * dayMs) };
 }
 
 test('the oldest events are trimmed when there are too many', async () => {
   const full = run({ first: 1, last: 1_010 }, { eventsMax: 1_000, ageMs: 1e15 }, 0);
-  full.retention.start();
+  full.lead();
   await full.clock.settleFor(minuteMs);
   expect(full.proposed).toEqual([]);
   const over = run({ first: 1, last: 1_011 }, { eventsMax: 1_000, ageMs: 1e15 }, 0);
-  over.retention.start();
+  over.lead();
   await over.clock.settleFor(minuteMs);
   expect(over.proposed).toEqual([{ kind: 'events.trim', v: 1, firstKept: 12 }]);
 });
 
 test('old events are trimmed', async () => {
-  const { retention, proposed, start, clock } = run({ first: 1, last: 50 }, { ageMs: 30 * dayMs }, 40);
+  const { lead, proposed, start, clock } = run({ first: 1, last: 50 }, { ageMs: 30 * dayMs }, 40);
   await start();
-  retention.start();
+  lead();
   await clock.settleFor(minuteMs);
   expect(proposed).toEqual([{ kind: 'events.trim', v: 1, firstKept: 11 }]);
 });
 
 test('a server that is no longer leader trims nothing', async () => {
-  const { retention, proposed, start } = run({ first: 1, last: 5_000 }, { eventsMax: 10 }, 1);
-  retention.start();
-  retention.stop();
+  const { lead, proposed, start } = run({ first: 1, last: 5_000 }, { eventsMax: 10 }, 1);
+  const stop = lead();
+  await stop();
   await start();
   expect(proposed).toEqual([]);
 });

@@ -1,0 +1,46 @@
+/** What the background tasks of the leader can use. */
+import type { Clock, Random } from '../../proto/host.ts';
+import type { Logger } from '../../proto/logger.ts';
+import type { Membership, ServerId } from '../../proto/raft.ts';
+import type { Rpc } from '../../proto/rpc.ts';
+import type { CommandBody } from '../../proto/schema/command.ts';
+import type { EventLog } from '../events/event-log.ts';
+import type { State } from '../fsm/state.ts';
+import type { GossipView } from '../gossip-view.ts';
+import type { NotifyPorts } from '../notify/notify-task.ts';
+
+export interface RetentionLimits {
+  /** Default 1,000,000. */
+  readonly eventsMax: number;
+  /** By the time of the cluster, precise to the hour. Default 30 days. */
+  readonly ageMs: number;
+}
+
+export interface LeaderContext {
+  readonly id: ServerId;
+  readonly datacenter: string;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly gossip: GossipView;
+  readonly events: EventLog;
+  readonly notify: NotifyPorts;
+  /** Highest command level that this server supports. */
+  readonly commandLevel: number;
+  readonly retention: Partial<RetentionLimits>;
+  /** `acl.tokens.initial_management`; null if it is not set. */
+  readonly initialManagement: string | null;
+  /** The current state on this server. */
+  state(): Readonly<State>;
+  /** Time of the cluster. */
+  elapsedMs(): number;
+  membership(): Membership;
+  rpc(server: ServerId): Rpc;
+  /** Rejects with an `ExpectedError` when this server is no longer the leader. */
+  propose(body: CommandBody): Promise<unknown>;
+  /** Resolves when a quorum has confirmed that this server is the leader. */
+  confirmLeader(): Promise<unknown>;
+}
+
+/** Runs once in each term of this server as leader. `signal` aborts at the end of the term. Rejects only for a bug. */
+export type LeaderTask = (leader: LeaderContext, signal: AbortSignal) => Promise<void>;
