@@ -71,10 +71,11 @@ export class CheckEventSender {
     }
   }
 
-  #send({ check, from, to, output, cause, observedAtMs }: StatusTransition): void {
+  #send({ check, serviceName, from, to, output, cause, observedAtMs }: StatusTransition): void {
     const payload = encodeCheckEvent({
       node: this.#ports.node,
       service: check.serviceId,
+      serviceName,
       check: check.id,
       from,
       to,

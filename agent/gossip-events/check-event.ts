@@ -13,6 +13,7 @@ export const checkEventName = `${ownEventPrefix}check`;
 export interface CheckEvent {
   readonly node: string;
   readonly service: string;
+  readonly serviceName: string;
   readonly check: string;
   readonly from: string;
   readonly to: string;
@@ -38,7 +39,7 @@ const timeMsMax = 8_640_000_000_000_000;
 export function encodeCheckEvent(event: CheckEvent): Uint8Array | undefined {
   const body = {
     Node: event.node,
-    ...(event.service === '' ? {} : { Service: event.service }),
+    ...(event.service === '' ? {} : { Service: event.service, ServiceName: event.serviceName }),
     Check: event.check,
     From: event.from,
     To: event.to,
@@ -56,10 +57,11 @@ export function encodeCheckEvent(event: CheckEvent): Uint8Array | undefined {
 export function decodeCheckEvent(payload: Uint8Array): CheckEvent | undefined {
   const body = tryParseJson(payload);
   if (!isRecord(body)) return undefined;
-  const { Node, Service = '', Check, From, To, Cause, At, Omitted = 0, Output = '' } = body;
+  const { Node, Service = '', ServiceName = '', Check, From, To, Cause, At, Omitted = 0, Output = '' } = body;
   if (
     !isStringOfLength(Node, 1, textMax) ||
     !isStringOfLength(Service, 0, textMax) ||
+    !isStringOfLength(ServiceName, 0, textMax) ||
     !isStringOfLength(Check, 1, textMax)
   )
     return undefined;
@@ -70,6 +72,7 @@ export function decodeCheckEvent(payload: Uint8Array): CheckEvent | undefined {
   return {
     node: Node,
     service: Service,
+    serviceName: ServiceName,
     check: Check,
     from: From,
     to: To,

@@ -87,6 +87,7 @@ function fromCheckEvent(payload: Uint8Array): Decoded | undefined {
     Kind: 'check.changed',
     Node: event.node,
     Service: event.service,
+    ServiceName: event.serviceName,
     Check: event.check,
     From: event.from,
     To: event.to,

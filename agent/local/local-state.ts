@@ -28,6 +28,8 @@ export type StatusCause = 'check' | 'ttl' | 'stale' | 'operator';
 
 export interface StatusTransition {
   readonly check: OwnCheck;
+  /** '' for a check of the node. */
+  readonly serviceName: string;
   readonly from: OwnCheck['status'];
   readonly to: CheckStatus;
   readonly output: string;
@@ -111,9 +113,11 @@ export class LocalState {
     if (before.status === status) return;
     const check = { ...before, status, output };
     this.#checks.set(id, check);
-    this.#record({ kind: 'check.status', check: id, status, output, cause });
+    const serviceName = this.#services.get(check.serviceId)?.name ?? '';
+    const owner = check.serviceId === '' ? {} : { service: { id: check.serviceId, name: serviceName } };
+    this.#record({ kind: 'check.status', check: id, ...owner, status, output, cause });
     const observedAtMs = this.#ports.wallMs();
-    const change = { check, from: before.status, to: status, output, cause, observedAtMs };
+    const change = { check, serviceName, from: before.status, to: status, output, cause, observedAtMs };
     for (const listener of this.#statusListeners) listener(change);
     this.#notifyCheckListeners(id);
   }

@@ -34,21 +34,30 @@ export class Access {
     return this.#authorizer === null || this.#authorizer.allowsAll(permission);
   }
 
+  /** Whether it is allowed for at least one name. */
+  allowsAny(permission: Permission): boolean {
+    return this.#authorizer === null || this.#authorizer.allowsAny(permission);
+  }
+
   /** Nothing in the catalog or the event log is hidden from it. */
   get readsAll(): boolean {
-    const needed = ['node:read', 'service:read', 'operator:read'] as const;
-    return needed.every((permission) => this.allowsAll(permission));
+    return this.allowsAll('node:read') && this.allowsAll('service:read');
   }
 
   /** Throws PERMISSION_DENIED with Consul's message. */
   require(permission: Permission, name = ''): void {
-    if (this.allows(permission, name)) return;
-    const on = name === '' ? '' : ` on ${JSON.stringify(name)}`;
+    if (!this.allows(permission, name))
+      throw this.denied(permission, name === '' ? '' : JSON.stringify(name));
+  }
+
+  /** The error for a missing permission. `subject` is a quoted name, words such as `any node`, or ''. */
+  denied(permission: Permission, subject: string): ExpectedError {
+    const on = subject === '' ? '' : ` on ${subject}`;
     const hint =
       this.accessorId === anonymousId
         ? '. The anonymous token is used implicitly when a request does not specify a token.'
         : '';
-    throw new ExpectedError(
+    return new ExpectedError(
       'PERMISSION_DENIED',
       `Permission denied: token with AccessorID '${this.accessorId}' lacks permission '${permission}'${on}${hint}`,
     );

@@ -1,6 +1,6 @@
 /** Decides what the rules of a token allow, as Consul does. The HTTP API, DNS and the RPC port of the servers all use it. */
 import type { PolicyRule } from '../schema/acl.ts';
-import type { Permission, Resource } from './permission.ts';
+import { type Permission, type Resource, unnamedResources } from './permission.ts';
 
 export type DefaultPolicy = 'allow' | 'deny';
 type Access = PolicyRule['access'];
@@ -16,6 +16,8 @@ export class Authorizer {
   readonly #exact = new Map<string, Access>();
   /** Longest first. */
   readonly #prefixes = new Map<Resource, Array<readonly [prefix: string, access: Access]>>();
+  /** See `#decisions`. They are needed for each request and event. */
+  readonly #decided = new Map<Permission, ReadonlySet<boolean>>();
 
   constructor(rules: readonly PolicyRule[], defaultPolicy: DefaultPolicy) {
     this.#default = defaultPolicy;
@@ -38,19 +40,41 @@ export class Authorizer {
   /** `name` is '' for permissions that have none, such as `operator:read`. */
   allows(permission: Permission, name: string): boolean {
     const [resource, wanted] = permission.split(':') as [Resource, 'read' | 'write'];
-    const found = this.#find(resource, nameFor(resource, name));
-    if (found !== undefined) return found === 'write' || found === wanted;
-    // As in Consul, only a policy can allow to change the access control itself. A `check` rule is an exception to the node and
-    // service rules, so the default must not be one.
-    return this.#default === 'allow' && resource !== 'acl' && resource !== 'check';
+    return this.#grants(this.#find(resource, nameFor(resource, name)), resource, wanted);
   }
 
   /** Whether no name is excepted. */
   allowsAll(permission: Permission): boolean {
-    const [resource] = permission.split(':') as [Resource];
-    const hasNames = [...this.#exact.keys()].some((key) => key.startsWith(`${resource} `));
-    const hasPrefixes = this.#prefixes.get(resource)?.some(([prefix]) => prefix !== '') ?? false;
-    return !hasNames && !hasPrefixes && this.allows(permission, '');
+    return !this.#decisions(permission).has(false);
+  }
+
+  /** Whether it is allowed for at least one name. */
+  allowsAny(permission: Permission): boolean {
+    return this.#decisions(permission).has(true);
+  }
+
+  /** The results that `allows` has for all possible names. */
+  #decisions(permission: Permission): ReadonlySet<boolean> {
+    const known = this.#decided.get(permission);
+    if (known !== undefined) return known;
+    const [resource, wanted] = permission.split(':') as [Resource, 'read' | 'write'];
+    if (unnamedResources.has(resource)) return new Set([this.allows(permission, '')]);
+    const prefixes = this.#prefixes.get(resource) ?? [];
+    const exact = [...this.#exact].filter(([key]) => key.startsWith(keyOf(resource, '')));
+    const decisions = new Set(
+      [...exact, ...prefixes].map(([, found]) => this.#grants(found, resource, wanted)),
+    );
+    if (!prefixes.some(([prefix]) => prefix === '')) decisions.add(this.#grants(undefined, resource, wanted));
+    this.#decided.set(permission, decisions);
+    return decisions;
+  }
+
+  /** `found` is undefined if no rule applies. */
+  #grants(found: Access | undefined, resource: Resource, wanted: 'read' | 'write'): boolean {
+    if (found !== undefined) return found === 'write' || found === wanted;
+    // As in Consul, only a policy can allow to change the access control itself. A `check` rule is an exception to the node and
+    // service rules, so the default must not be one.
+    return this.#default === 'allow' && resource !== 'acl' && resource !== 'check';
   }
 
   #find(resource: Resource, name: string): Access | undefined {

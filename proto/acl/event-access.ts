@@ -1,14 +1,25 @@
+/** Which events a token may read: those of the event log on the servers, and those that an agent got by gossip. */
 import type { HealthEvent } from '../schema/event.ts';
 import type { Access } from './access.ts';
 
-/** Events have only the id of a service; `nameOf` finds its name in the catalog. Without one, the id counts as the name. */
+/** Events without a node, such as `outage.started`, are about the whole cluster. */
 export function canReadEvent(
   access: Access,
-  { Node, Service }: Pick<HealthEvent, 'Node' | 'Service'>,
-  nameOf: (node: string, id: string) => { readonly name: string } | undefined,
+  { Node, Service, ServiceName }: Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName'>,
 ): boolean {
-  if (access.isUnrestricted) return true;
+  if (access.readsAll) return true;
   if (Node === '') return access.allows('operator:read');
-  if (!access.allows('node:read', Node)) return false;
-  return Service === '' || access.allows('service:read', nameOf(Node, Service)?.name ?? Service);
+  return access.allows('node:read', Node) && canReadService(access, Service, ServiceName);
+}
+
+/** For the service of an event or check; `id` is '' if it has none. A service whose name is unknown may be any service. */
+export function canReadService(access: Access, id: string, name: string): boolean {
+  if (name !== '') return access.allows('service:read', name);
+  return id === '' || access.allowsAll('service:read');
+}
+
+/** Throws PERMISSION_DENIED if the token may read no events. An empty stream would look like a healthy cluster. */
+export function requireEventRead(access: Access): void {
+  if (access.allowsAny('node:read') || access.allows('operator:read')) return;
+  throw access.denied('node:read', 'any node');
 }

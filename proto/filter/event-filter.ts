@@ -14,6 +14,7 @@ export const eventFields: Fields = {
   Kind: 'string',
   Node: 'string',
   Service: 'string',
+  ServiceName: 'string',
   Check: 'string',
   From: 'string',
   To: 'string',
@@ -36,15 +37,12 @@ export const everyEvent: EventFilter = {
 };
 
 /** True if the filter needs the current rows of services or checks. */
-export function needsCatalog({ services, tags, labels = [] }: EventFilter): boolean {
-  return services.length > 0 || tags.length > 0 || labels.length > 0;
+export function needsCatalog({ tags, labels = [] }: EventFilter): boolean {
+  return tags.length > 0 || labels.length > 0;
 }
 
-/** Current name and tags of a service in the catalog; an event has only the service id. */
-export type ServiceLookup = (
-  node: string,
-  id: string,
-) => { readonly name: string; readonly tags: readonly string[] } | undefined;
+/** Current tags of a service in the catalog. */
+export type ServiceLookup = (node: string, id: string) => { readonly tags: readonly string[] } | undefined;
 
 /** Current labels of a check in the catalog. */
 export type LabelLookup = (node: string, check: string) => Readonly<Record<string, string>>;
@@ -69,8 +67,9 @@ export function compileEventFilter(
   addNames(tests, filter.statuses, (event) => event.To);
   if (filter.services.length > 0) {
     const services = new Set(filter.services);
-    const isNamed = (event: HealthEvent) => services.has(serviceOf(event.Node, event.Service)?.name ?? '');
-    tests.push((event) => event.Service !== '' && (services.has(event.Service) || isNamed(event)));
+    tests.push(
+      (event) => event.Service !== '' && (services.has(event.Service) || services.has(event.ServiceName)),
+    );
   }
   if (filter.tags.length > 0) {
     const wanted = [...new Set(filter.tags.map((tag) => tag.toLowerCase()))];

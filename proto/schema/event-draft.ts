@@ -6,6 +6,7 @@ const emptyDraft: EventDraft = {
   Kind: 'check.changed',
   Node: '',
   Service: '',
+  ServiceName: '',
   Check: '',
   From: '',
   To: '',

@@ -52,6 +52,7 @@ export const healthEvent = z.strictObject({
   Kind: eventKind.describe('What happened.'),
   Node: z.string().describe("Name of the node, or ''."),
   Service: z.string().describe("Service id, or ''."),
+  ServiceName: z.string().describe("Name of that service at the time of the event, or ''."),
   Check: z.string().describe("Check id, or ''."),
   From: z.string().describe("What the catalog held when the event was applied; '' when it held nothing."),
   To: z

@@ -20,6 +20,8 @@ export const journalRecord = z.discriminatedUnion('kind', [
     kind: z.literal('check.status'),
     ...observed,
     check: z.string(),
+    /** Missing for a check of the node. The catalog may have lost the check, and access rules need its service. */
+    service: z.object({ id: z.string(), name: z.string() }).optional(),
     status: checkStatus,
     output: z.string(),
     cause: z.enum(['check', 'ttl', 'stale', 'operator']),

@@ -76,7 +76,7 @@ export class History {
     };
   }
 
-  /** Uses the instances and checks that are registered now: events do not have the name of a service. */
+  /** Uses the instances and checks that are registered now. */
   async readService(name: string, sinceMs: number): Promise<ServiceHistoryAnswer> {
     await this.#index.catchUp();
     const knownMs = await this.#knownFromMs();

@@ -156,5 +156,5 @@ async function compileWithCatalog(
   const matches = compileEventFilter(filter, serviceOf, (node, id) =>
     labelsOf(checkRows.get(JSON.stringify([node, id]))),
   );
-  return access.readsAll ? matches : (event) => matches(event) && canReadEvent(access, event, serviceOf);
+  return access.readsAll ? matches : (event) => matches(event) && canReadEvent(access, event);
 }

@@ -3,7 +3,7 @@
  * a stream, sends new events as they arrive. The filters are those of the event log, except `tag` and `label`, which
  * need the catalog.
  */
-import { canReadEvent } from '../../../proto/acl/event-access.ts';
+import { canReadEvent, requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
@@ -61,6 +61,7 @@ function streamLocalEvents(request: ApiRequest, { clock, localEvents }: RouteCon
 async function isTokenValid(request: ApiRequest): Promise<boolean> {
   try {
     await request.renewAccess();
+    requireEventRead(request.access);
     return true;
   } catch (error) {
     if (isExpected(error)) return false;
@@ -73,6 +74,7 @@ function gap(missed: number): LocalRecord {
 }
 
 function compileFilter(request: ApiRequest): (event: LocalEvent) => boolean {
+  requireEventRead(request.access);
   const { filter } = parseEventRequest(request);
   if (filter.tags.length > 0) {
     throw new ExpectedError(
@@ -84,6 +86,5 @@ function compileFilter(request: ApiRequest): (event: LocalEvent) => boolean {
     throw new ExpectedError('BAD_REQUEST', 'Invalid label: local events cannot be filtered by labels');
   }
   const matches = compileEventFilter(filter, () => undefined);
-  // Without the servers only the ids of services are known, so a token needs the right to those.
-  return (event) => matches({ ...event, Offset: 0 }) && canReadEvent(request.access, event, () => undefined);
+  return (event) => matches({ ...event, Offset: 0 }) && canReadEvent(request.access, event);
 }

@@ -13,9 +13,12 @@ export function applyAcknowledge(change: Change, body: Body<'notify.acknowledge'
   const known = acknowledgements.get(key);
   // The command was repeated.
   if (known?.by === by && known.offset === events.last) return {};
+  const row = change.catalog.check(node, check);
   change.emit({
     Kind: 'incident.acknowledged',
     Node: node,
+    Service: row?.serviceId ?? '',
+    ServiceName: row?.serviceName ?? '',
     Check: check,
     Output: `taken by ${by}`,
     Cause: 'operator',

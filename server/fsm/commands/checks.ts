@@ -82,7 +82,7 @@ export function removeCheck(change: Change, node: string, id: string, meta: Even
 /** Emits the event for a check whose row has changed or is not kept. */
 export function emitCheckEvent(
   change: Change,
-  check: Pick<CheckRow, 'node' | 'id' | 'output' | 'notes' | 'serviceId'>,
+  check: Pick<CheckRow, 'node' | 'id' | 'output' | 'notes' | 'serviceId' | 'serviceName'>,
   move: 'added' | 'changed' | 'removed',
   from: string,
   to: string,
@@ -92,6 +92,7 @@ export function emitCheckEvent(
   const common = {
     Node: check.node,
     Service: check.serviceId,
+    ServiceName: check.serviceName,
     Check: check.id,
     Life: change.catalog.node(check.node)?.life ?? 0,
     ...meta,

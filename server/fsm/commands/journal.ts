@@ -128,16 +128,17 @@ function applyStatus(
     putCheck(change, { ...before, status, output }, marks, 'ofStatus');
     return;
   }
-  const input = checkInput(change, node, {
+  const found = checkInput(change, node, {
     id: record.check,
     name: record.check,
     notes: '',
     status,
     output,
-    serviceId: '',
+    serviceId: record.service?.id ?? '',
     type: '',
     definition: {},
   });
+  const input = { ...found, serviceName: record.service?.name ?? '' };
   if (keepsRows(change, node)) putCheck(change, input, marks, 'ofStatus');
   else emitCheckEvent(change, input, 'changed', '', status, marks);
 }

@@ -30,15 +30,16 @@ export function writeService(change: Change, node: string, service: OwnService):
 export function putService(change: Change, node: string, service: OwnService, meta: EventMeta): boolean {
   const isNew = change.catalog.service(node, service.id) === undefined;
   const isDifferent = writeService(change, node, service);
-  if (isNew) tell(change, 'service.registered', node, service.id, meta);
+  if (isNew) tell(change, 'service.registered', node, service, meta);
   return isDifferent;
 }
 
 /** Removes a service with its checks. Returns true when it existed. */
 export function removeService(change: Change, node: string, id: string, meta: EventMeta): boolean {
-  if (change.catalog.service(node, id) === undefined) return false;
+  const service = change.catalog.service(node, id);
+  if (service === undefined) return false;
   deleteService(change, node, id);
-  tell(change, 'service.deregistered', node, id, meta);
+  tell(change, 'service.deregistered', node, service, meta);
   return true;
 }
 
@@ -54,9 +55,9 @@ function tell(
   change: Change,
   kind: 'service.registered' | 'service.deregistered',
   node: string,
-  id: string,
+  { id, name }: OwnService,
   meta: EventMeta,
 ): void {
   const life = change.catalog.node(node)?.life ?? 0;
-  change.emit({ Kind: kind, Node: node, Service: id, Life: life, ...meta });
+  change.emit({ Kind: kind, Node: node, Service: id, ServiceName: name, Life: life, ...meta });
 }

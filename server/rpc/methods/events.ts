@@ -111,7 +111,7 @@ function subscribeHere(
   const matches =
     access === undefined
       ? isWanted
-      : (event: HealthEvent) => isWanted(event) && canReadEvent(access(), event, serviceOf);
+      : (event: HealthEvent) => isWanted(event) && canReadEvent(access(), event);
   const ports = {
     source: consensus.events,
     clock: context.clock,

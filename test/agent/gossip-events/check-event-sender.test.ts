@@ -50,6 +50,7 @@ test('a change is sent at once, with the old and the new status', () => {
       event: {
         node: 'web-1',
         service: '',
+        serviceName: '',
         check: 'http',
         from: 'passing',
         to: 'critical',

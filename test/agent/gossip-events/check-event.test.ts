@@ -11,6 +11,7 @@ import { encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 const event: CheckEvent = {
   node: 'web-1',
   service: 'shop',
+  serviceName: 'store',
   check: 'service:shop',
   from: 'passing',
   to: 'critical',
@@ -29,7 +30,7 @@ test('an event survives encoding, and the payload is readable JSON', () => {
     To: 'critical',
     Omitted: 3,
   });
-  const plain = { ...event, service: '', omitted: 0, output: '' };
+  const plain = { ...event, service: '', serviceName: '', omitted: 0, output: '' };
   expect(decodeCheckEvent(encodeCheckEvent(plain)!)).toEqual(plain);
 });
 

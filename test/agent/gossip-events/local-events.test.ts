@@ -13,6 +13,7 @@ import { member } from '../http/harness.ts';
 const event: CheckEvent = {
   node: 'web-2',
   service: '',
+  serviceName: '',
   check: 'http',
   from: 'passing',
   to: 'critical',

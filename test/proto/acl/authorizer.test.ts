@@ -83,14 +83,33 @@ test('an event of a service needs the right to its node and to the name of the s
   const node: PolicyRule = { resource: 'node', name: 'n', isPrefix: false, access: 'read' };
   const access = new Access(new Authorizer([node, ...services({ web: 'read' })], 'deny'), 'a', '');
   const canRead = (Node: string, Service: string) =>
-    canReadEvent(access, { Node, Service }, (_, id) => (id === 'web-1' ? { name: 'web' } : undefined));
+    canReadEvent(access, { Node, Service, ServiceName: Service.slice(0, -2) });
   expect(canRead('n', '')).toBe(true);
   expect(canRead('n', 'web-1')).toBe(true);
   expect(canRead('n', 'db-1')).toBe(false);
   expect(canRead('other', 'web-1')).toBe(false);
+  expect(canReadEvent(access, { Node: 'n', Service: 'web', ServiceName: '' })).toBe(false);
   expect(canRead('', '')).toBe(false);
 });
 
 test('the default policy allow is no check rule, which would override a denied node', () => {
   expect(new Authorizer([], 'allow').allows('check:write', 'disk')).toBe(false);
+});
+
+test('a token that reads all nodes and services gets outages, also if it may write one of them', () => {
+  const nodes: PolicyRule = { resource: 'node', name: '', isPrefix: true, access: 'read' };
+  const canRead = (web: 'write' | 'deny') => {
+    const access = new Access(new Authorizer([nodes, ...services({ '*': 'read', web })], 'deny'), 'a', '');
+    return canReadEvent(access, { Node: '', Service: '', ServiceName: '' });
+  };
+  expect([canRead('write'), canRead('deny')]).toEqual([true, false]);
+});
+
+test('a permission for any name needs a rule, or a default that no rule replaces', () => {
+  const any = (rules: PolicyRule[], policy: 'allow' | 'deny') =>
+    new Authorizer(rules, policy).allowsAny('service:read');
+  expect(any([], 'deny')).toBe(false);
+  expect(any(services({ web: 'read' }), 'deny')).toBe(true);
+  expect(any(services({ web: 'deny' }), 'allow')).toBe(true);
+  expect(any(services({ '*': 'deny' }), 'allow')).toBe(false);
 });

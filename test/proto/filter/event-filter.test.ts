@@ -13,14 +13,14 @@ const critical = event({
   Kind: 'check.changed',
   Node: 'web-1',
   Service: 'shop-1',
+  ServiceName: 'shop',
   Check: 'http',
   From: 'passing',
   To: 'critical',
 });
 const disk = event({ Kind: 'check.changed', Node: 'web-2', Check: 'disk', From: 'critical', To: 'passing' });
 
-const serviceOf = (_node: string, id: string) =>
-  id === 'shop-1' ? { name: 'shop', tags: ['v1', 'Prod'] } : undefined;
+const serviceOf = (_node: string, id: string) => (id === 'shop-1' ? { tags: ['v1', 'Prod'] } : undefined);
 
 function select(filter: Partial<EventFilter>): HealthEvent[] {
   return [failed, critical, disk].filter(compileEventFilter({ ...everyEvent, ...filter }, serviceOf));

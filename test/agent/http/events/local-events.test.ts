@@ -8,6 +8,7 @@ function receive(api: TestApi, node: string, check: string, output = ''): void {
   const payload = encodeCheckEvent({
     node,
     service: '',
+    serviceName: '',
     check,
     from: 'passing',
     to: 'critical',

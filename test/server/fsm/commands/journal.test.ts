@@ -168,3 +168,10 @@ test.each([
   expect(harness.events.filter((event) => event.Kind === 'journal.lost')).toHaveLength(times);
   expect(harness.fsm.state.catalog.node('web-1')?.revision).toBe(times === 1 ? 10 : held);
 });
+
+test('the event of a check that the catalog has lost still names its service', () => {
+  const harness = new FsmHarness();
+  const record = { ...turned(1, 'http', 'critical'), service: { id: 'shop-1', name: 'shop' } };
+  harness.journal('web-1', [record as ReturnType<typeof turned>]);
+  expect(harness.events.at(-1)).toMatchObject({ Check: 'http', Service: 'shop-1', ServiceName: 'shop' });
+});
