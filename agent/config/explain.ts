@@ -1,5 +1,7 @@
 /** The merged configuration, value by value, with the source of each value. */
 import { hideUrlPasswords } from '../../proto/text/redact.ts';
+import type { FileKey } from './setting.ts';
+import { allKeys } from './settings/index.ts';
 import {
   formatPath,
   formatPlace,
@@ -19,10 +21,9 @@ export interface Explained {
 }
 
 /** Secrets are masked: a person who may read the configuration may not be allowed to read them. */
-const secretKeys = new Set([
-  ...['encrypt', 'token', 'tokens', 'authorization', 'x-consul-token'],
-  ...['password', 'secret', 'routing_key'],
-]);
+const marks = new Map(allKeys.map(({ key, secret }) => [key, secret]));
+/** Keys, headers and variables that are hidden inside a setting of which only parts are secret. */
+const credentialName = /^(authorization|encrypt|password|routing_key|secret|tokens?|x-consul-token)$/i;
 const hidden = '(hidden)';
 
 /** Keys that were expanded into the definitions and have no effect themselves. */
@@ -30,7 +31,7 @@ const expandedKeys = new Set(['defaults', 'templates']);
 
 /** Sorted by key; lists keep their order. Includes defaults. */
 export function explain(tree: SourceObject): readonly Explained[] {
-  const given = rows(tree, [], false).filter(({ key }) => !expandedKeys.has(topOf(key)));
+  const given = rows(tree, [], undefined).filter(({ key }) => !expandedKeys.has(topOf(key)));
   const unset = unsetKeys(tree).map(({ path, value, from }) => ({ key: formatPath(path), value, from }));
   return [...given, ...unset].sort((a, b) => {
     const inList = a.key.includes('[') || b.key.includes('[');
@@ -42,10 +43,10 @@ function topOf(key: string): string {
   return key.split(/[.[]/, 1)[0]!;
 }
 
-function rows(located: SourceNode, path: Path, secret: boolean): Explained[] {
+function rows(located: SourceNode, path: Path, secret: FileKey['secret']): Explained[] {
   switch (located.kind) {
     case 'scalar': {
-      const hide = located.secrets !== undefined || (secret && located.value !== null);
+      const hide = located.secrets !== undefined || (secret === 'all' && located.value !== null);
       const shown = typeof located.value === 'string' ? withoutSecrets(located.value, path) : located.value;
       const value = hide ? hidden : shown;
       return [{ key: formatPath(path), value, from: formatPlace(located.at) }];
@@ -55,7 +56,7 @@ function rows(located: SourceNode, path: Path, secret: boolean): Explained[] {
     case 'map': {
       const given = [...located.entries].map(([key, { value }]) => ({
         key,
-        rows: rows(value, [...path, key], secret || secretKeys.has(key.toLowerCase())),
+        rows: rows(value, [...path, key], markOf([...path, key], secret)),
       }));
       const unset = (isCheck(path) ? checkDefaults(located) : []).map(([key, value]) => ({
         key,
@@ -64,6 +65,12 @@ function rows(located: SourceNode, path: Path, secret: boolean): Explained[] {
       return [...given, ...unset].sort((a, b) => (a.key < b.key ? -1 : 1)).flatMap((each) => each.rows);
     }
   }
+}
+
+/** `outer` is the mark of the map that contains the key. */
+function markOf(path: Path, outer: FileKey['secret']): FileKey['secret'] {
+  if (outer === undefined) return marks.get(formatPath(path));
+  return credentialName.test(String(path.at(-1))) ? 'all' : outer;
 }
 
 /** Receivers of notifications often have a token in the path of their URL. */

@@ -21,77 +21,14 @@ export interface ConfigDifference {
   readonly restart: readonly string[];
 }
 
-type Setting = Exclude<keyof AgentConfig, 'checks' | 'services' | 'secrets' | 'configPaths'>;
-
-/** A setting without a line here is a compile error. */
-const settings: Readonly<Record<Setting, readonly [key: string, when: 'live' | 'restart']>> = {
-  nodeName: ['node_name', 'restart'],
-  nodeId: ['node_id', 'restart'],
-  nodeMeta: ['node_meta', 'restart'],
-  datacenter: ['datacenter', 'restart'],
-  bind: ['bind_addr', 'restart'],
-  advertise: ['advertise_addr', 'restart'],
-  clientHosts: ['client_addr', 'restart'],
-  httpsHosts: ['addresses.https', 'restart'],
-  readOnlyHosts: ['addresses.read_only', 'restart'],
-  statusPageHosts: ['addresses.status_page', 'restart'],
-  statusPage: ['status_page', 'live'],
-  dnsHosts: ['addresses.dns', 'restart'],
-  dnsDomains: ['domain', 'live'],
-  dns: ['dns_config', 'live'],
-  recursors: ['recursors', 'live'],
-  ports: ['ports', 'restart'],
-  responseHeaders: ['http_config.response_headers', 'restart'],
-  blockedEndpoints: ['http_config.block_endpoints', 'live'],
-  writeNetworks: ['http_config.allow_write_http_from', 'live'],
-  httpConnectionsPerClientMax: ['limits.http_max_conns_per_client', 'live'],
-  dataDir: ['data_dir', 'restart'],
-  dev: ['dev', 'restart'],
-  server: ['server', 'restart'],
-  bootstrapExpect: ['bootstrap_expect', 'restart'],
-  retryJoin: ['retry_join', 'live'],
-  retryIntervalMs: ['retry_interval', 'live'],
-  startJoin: ['start_join', 'restart'],
-  encrypt: ['encrypt', 'restart'],
-  keepsKeyring: ['disable_keyring_file', 'restart'],
-  tls: ['tls', 'live'],
-  https: ['tls.https', 'live'],
-  httpsVerifyIncoming: ['tls.https.verify_incoming', 'restart'],
-  acl: ['acl', 'restart'],
-  aclTokens: ['acl.tokens', 'live'],
-  logLevel: ['log_level', 'live'],
-  logJson: ['log_json', 'restart'],
-  autoReload: ['auto_reload_config', 'live'],
-  watches: ['watches', 'live'],
-  notify: ['notify', 'live'],
-  enableScriptChecks: ['enable_script_checks', 'live'],
-  enableLocalScriptChecks: ['enable_local_script_checks', 'live'],
-  checkOutputBytesMax: ['check_output_max_size', 'live'],
-  pendingStatus: ['pending_status', 'live'],
-  discardCheckOutput: ['discard_check_output', 'live'],
-  raftMultiplier: ['performance.raft_multiplier', 'restart'],
-  reconnectTimeoutMs: ['reconnect_timeout', 'restart'],
-  leaveOnTerminate: ['leave_on_terminate', 'live'],
-  gossipProfile: ['gossip_profile', 'restart'],
-  gossipTiming: ['gossip_lan', 'restart'],
-  gossipLabel: ['gossip_label', 'restart'],
-  gossipCrashDetection: ['gossip_crash_detection', 'restart'],
-  eventsKeptMax: ['event_log.max_events', 'restart'],
-  eventsKeptMs: ['event_log.max_age', 'restart'],
-  journalRecordsMax: ['journal.max_records', 'restart'],
-  journalBytesMax: ['journal.max_bytes', 'restart'],
-};
-
 /** The changed configuration keys. */
 export function compareSettings(
   before: AgentConfig,
   after: AgentConfig,
 ): Pick<ConfigDifference, 'live' | 'restart'> {
-  const changed = (Object.keys(settings) as Setting[]).filter(
-    (setting) => !isDeepStrictEqual(before[setting], after[setting]),
-  );
+  const changed = after.settingTable.filter(({ field }) => !isDeepStrictEqual(before[field], after[field]));
   const keys = (when: 'live' | 'restart') =>
-    changed.filter((setting) => settings[setting][1] === when).map((setting) => settings[setting][0]);
+    changed.filter(({ reload }) => reload === when).map(({ key }) => key);
   return { live: keys('live'), restart: keys('restart') };
 }
 
@@ -111,11 +48,12 @@ export function diffDefinitions(before: Registered, after: Registered): Definiti
 
 /** `after`, but with the old values of settings that need a restart. */
 export function applyReloadable(before: AgentConfig, after: AgentConfig): AgentConfig {
-  const kept = (Object.keys(settings) as Setting[]).filter((setting) => settings[setting][1] === 'restart');
-  return Object.freeze({
-    ...after,
-    ...Object.fromEntries(kept.map((setting) => [setting, before[setting]])),
-  });
+  const restart = after.settingTable.filter(({ reload }) => reload === 'restart');
+  const kept = Object.fromEntries(restart.map(({ field }) => [field, before[field]]));
+  // A replaced gossip key, for example, is in use until the restart.
+  const keptText = JSON.stringify(Object.values(kept));
+  const inUse = before.secrets.filter((secret) => keptText.includes(JSON.stringify(secret).slice(1, -1)));
+  return Object.freeze({ ...after, ...kept, secrets: [...new Set([...after.secrets, ...inUse])] });
 }
 
 /** All checks of a configuration, including those of services. */

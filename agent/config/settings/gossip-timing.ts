@@ -1,9 +1,11 @@
 /** Consul's `gossip_lan` block: single values that differ from the gossip profile. */
-import { formatDuration, parseDuration } from '../../../proto/text/duration.ts';
-import { type GossipProfileName, gossipProfiles } from '../../gossip/config.ts';
-import type { GossipTiming } from '../agent-config.ts';
+import { z } from 'zod';
+import { formatDuration } from '../../../proto/text/duration.ts';
+import { type GossipConfig, type GossipProfileName, gossipProfiles } from '../../gossip/config.ts';
 import type { Problems } from '../problems.ts';
+import { setting } from '../setting.ts';
 import { placeOfValue, type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
+import { duration, toMs } from './value-types.ts';
 
 const block = 'gossip_lan';
 
@@ -14,7 +16,38 @@ const names = {
   probe_timeout: 'probeTimeoutMs',
   suspicion_mult: 'suspicionMultiplier',
   retransmit_mult: 'retransmitMultiplier',
-} as const satisfies Readonly<Record<string, keyof GossipTiming>>;
+} as const satisfies Readonly<Record<string, keyof GossipConfig>>;
+
+export type GossipTiming = Partial<Pick<GossipConfig, (typeof names)[keyof typeof names]>>;
+
+export const gossipTimingSetting = setting({
+  key: 'gossip_lan',
+  description: 'Overrides of the gossip profile. Use the same values on all members.',
+  schema: z
+    .strictObject({
+      gossip_nodes: z
+        .number()
+        .int()
+        .min(1)
+        .max(32)
+        .describe('Number of members that each gossip message is sent to.'),
+      gossip_interval: duration(10, '10ms').describe('Time between gossip messages.'),
+      probe_interval: duration(100, '100ms').describe('Time between probes.'),
+      probe_timeout: duration(10, '10ms').describe(
+        'Timeout of a direct ping; must be shorter than probe_interval.',
+      ),
+      suspicion_mult: z.number().int().min(1).max(32).describe('Multiplier for the suspicion timeout.'),
+      retransmit_mult: z
+        .number()
+        .int()
+        .min(1)
+        .max(32)
+        .describe('Multiplier for the number of retransmissions.'),
+    })
+    .partial(),
+  convert: (_, { tree }) => gossipTiming(tree),
+  reload: 'restart',
+});
 
 /** Returns only the values that are set. The tree must be valid. */
 export function gossipTiming(tree: SourceObject): GossipTiming {
@@ -48,7 +81,5 @@ export function checkGossipTiming(tree: SourceObject, problems: Problems): void 
 }
 
 function toNumber(value: unknown): number {
-  if (typeof value === 'number') return value;
-  const parsed = parseDuration(String(value));
-  return parsed.ok ? parsed.ms : Number.NaN;
+  return typeof value === 'number' ? value : toMs(String(value));
 }

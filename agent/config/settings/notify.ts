@@ -1,4 +1,5 @@
 /** `notify`: rules that involve several keys, and the configuration for the server. The schema is in `proto/schema/notify/settings.ts`. */
+
 import {
   type NotifyConfig,
   type NotifySettings,
@@ -9,6 +10,7 @@ import {
 import { matchesGlob } from '../../../proto/text/glob.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
+import { setting } from '../setting.ts';
 import {
   type Path,
   pathInFile,
@@ -17,6 +19,19 @@ import {
   toPlain,
   valueAt,
 } from '../sources/source-tree.ts';
+import { clusterSettings } from './cluster.ts';
+
+export const notifySettings = {
+  /** Notifications about problems; null without `notify`, and on agents that are no servers. */
+  notify: setting({
+    key: 'notify',
+    description: 'Notifications about problems. Only servers use it; it should be the same on all of them.',
+    schema: notifySchema,
+    convert: (_, context) => (clusterSettings.server.read(context) ? resolveNotify(context.tree) : null),
+    secret: () => [],
+    reload: 'live',
+  }),
+};
 
 interface Context {
   /** False if only some files are validated: receivers may be in others. */
@@ -117,7 +132,7 @@ function patternsOf({ labels = {}, meta = {}, ...fields }: RouteMatch): Map<stri
 }
 
 /** The tree is valid. */
-export function resolveNotify(tree: SourceObject): NotifyConfig | null {
+function resolveNotify(tree: SourceObject): NotifyConfig | null {
   const settings = settingsOf(tree);
   return settings === null ? null : notifyConfigOf(settings);
 }

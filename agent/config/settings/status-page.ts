@@ -1,7 +1,18 @@
 /** `status_page`: the services and incident notes that an agent publishes. */
+
 import { z } from 'zod';
-import type { StatusPageConfig } from '../agent-config.ts';
-import { type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
+import { setting } from '../setting.ts';
+
+export interface StatusPageConfig {
+  readonly title: string;
+  readonly groups: ReadonlyArray<{
+    readonly name: string;
+    /** `service` is the name in the catalog, `name` the published one. */
+    readonly services: ReadonlyArray<{ readonly service: string; readonly name: string }>;
+  }>;
+  /** Newest first. Times are RFC 3339; `end` is '' if it is not known. */
+  readonly incidents: ReadonlyArray<Readonly<Record<'title' | 'text' | 'start' | 'end', string>>>;
+}
 
 const name = z.string().min(1).max(200);
 const time = z.iso.datetime({
@@ -32,7 +43,7 @@ const incident = z
   });
 
 /** Every key is optional, so that the incidents can be in a file of their own. */
-export const statusPageSchema = z
+const statusPageSchema = z
   .strictObject({
     title: name.describe('Title of the page; default: Status.'),
     groups: z.array(group).max(20).describe('Groups of published services.'),
@@ -40,15 +51,22 @@ export const statusPageSchema = z
   })
   .partial();
 
-/** The tree is valid. */
-export function resolveStatusPage(tree: SourceObject): StatusPageConfig | null {
-  const found = valueAt(tree, ['status_page']);
-  if (found === undefined) return null;
-  const {
-    title = 'Status',
-    groups = [],
-    incidents = [],
-  } = toPlain(found) as z.output<typeof statusPageSchema>;
+export const statusPageSettings = {
+  /** Null: this agent publishes no status page. */
+  statusPage: setting({
+    key: 'status_page',
+    description: 'Public status page at /status of this agent. It needs no token.',
+    schema: statusPageSchema,
+    convert: (page) => (page === undefined ? null : statusPageOf(page)),
+    reload: 'live',
+  }),
+};
+
+function statusPageOf({
+  title = 'Status',
+  groups = [],
+  incidents = [],
+}: z.output<typeof statusPageSchema>): StatusPageConfig {
   return {
     title,
     groups: groups.map(({ name, services }) => ({

@@ -2,10 +2,11 @@
  * The `tls` block, as in Consul: `internal_rpc` and `https` override `defaults`. This file only handles paths and rules;
  * `agent/cli/daemon/tls-reloader.ts` reads the certificates.
  */
+
 import { resolve as resolvePath } from 'node:path';
-import type { AgentConfig, HttpsConfig, TlsConfig } from '../agent-config.ts';
+import { z } from 'zod';
 import type { Problems } from '../problems.ts';
-import type { FileSettings } from '../schema.ts';
+import { combined, setting } from '../setting.ts';
 import {
   type Path,
   pathInFile,
@@ -14,9 +15,90 @@ import {
   toPlain,
   valueAt,
 } from '../sources/source-tree.ts';
+import { listenerSettings } from './listeners.ts';
 import { cipherList, tlsVersions } from './tls-names.ts';
+import { text } from './value-types.ts';
 
-type Key = keyof NonNullable<NonNullable<FileSettings['tls']>['defaults']>;
+/** Certificates for RPC. Paths are absolute; '' if not set. */
+export interface TlsConfig {
+  readonly caFile: string;
+  /** Folder of CA certificates; used if `caFile` is not set. */
+  readonly caPath: string;
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly verifyIncoming: boolean;
+  readonly verifyOutgoing: boolean;
+  readonly verifyServerHostname: boolean;
+  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
+  /** In the format of `node:tls`; '' for its default. */
+  readonly ciphers: string;
+  /** Domain in server certificates made for Consul: `server.DATACENTER.DOMAIN`. */
+  readonly domain: string;
+}
+
+/** Certificates of the HTTP API. A client certificate has to be signed by the CA. */
+export type HttpsConfig = Pick<
+  TlsConfig,
+  'caFile' | 'caPath' | 'certFile' | 'keyFile' | 'minVersion' | 'ciphers'
+>;
+
+/** Keys of `tls.defaults`, `tls.internal_rpc` and `tls.https`. */
+const tls = z
+  .strictObject({
+    ca_file: z.string().min(1).describe('CA certificates, PEM.'),
+    ca_path: z.string().min(1).describe('Folder of CA certificates; used if ca_file is not set.'),
+    cert_file: z.string().min(1).describe('Certificate of this agent, PEM.'),
+    key_file: z.string().min(1).describe('Private key of the certificate, PEM.'),
+    verify_incoming: z.boolean().describe('Require a client certificate signed by the CA.'),
+    verify_outgoing: z
+      .boolean()
+      .describe('Use TLS for connections to servers and verify their certificates.'),
+    verify_server_hostname: z
+      .boolean()
+      .describe('Also verify that the certificate belongs to a server of this datacenter.'),
+    tls_min_version: text((value) =>
+      tlsVersions.has(value) ? '' : `must be TLSv1_2 or TLSv1_3, not "${value}"`,
+    ).describe('Minimum TLS version: TLSv1_2 (default) or TLSv1_3.'),
+    tls_cipher_suites: text((value) => cipherList(value).wrong).describe(
+      'TLS 1.2 cipher suites, separated by commas, such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256.',
+    ),
+  })
+  .partial();
+
+export const tlsSettings = {
+  /** Null: RPC uses plain TCP. */
+  tls: setting({
+    key: 'tls',
+    description:
+      'TLS between agents and servers, and of the HTTP API. A reload reads the certificate files again.',
+    schema: z
+      .strictObject({
+        defaults: tls.describe('Defaults for internal_rpc and https.'),
+        internal_rpc: tls.describe('Server RPC.'),
+        https: tls.describe('HTTP API on ports.https.'),
+      })
+      .partial(),
+    convert: (_, { tree, folder }) => resolveTls(tree, folder),
+    reload: 'live',
+  }),
+  /** Null: there is no HTTPS listener. */
+  https: combined({
+    key: 'tls.https',
+    from: { ports: listenerSettings.ports },
+    convert: ({ ports }, { tree, folder }) =>
+      ports.https === -1 ? null : certificates(tree, 'https', folder),
+    reload: 'live',
+  }),
+  /** The HTTP API over TLS requires a client certificate. */
+  httpsVerifyIncoming: combined({
+    key: 'tls.https.verify_incoming',
+    from: {},
+    convert: (_, { tree }) => value(tree, 'https', 'verify_incoming') === true,
+    reload: 'restart',
+  }),
+};
+
+type Key = keyof typeof tls.shape;
 type Block = 'internal_rpc' | 'https';
 
 /** Null if no certificates are configured. */
@@ -32,17 +114,6 @@ export function resolveTls(tree: SourceObject, folder: string): TlsConfig | null
     domain: domain === undefined ? 'consul' : String(toPlain(domain)).toLowerCase().replace(/\.$/, ''),
   };
   return config.caFile === '' && config.caPath === '' && config.certFile === '' ? null : config;
-}
-
-export function resolveHttps(
-  tree: SourceObject,
-  folder: string,
-  port: number,
-): Pick<AgentConfig, 'https' | 'httpsVerifyIncoming'> {
-  return {
-    https: port === -1 ? null : certificates(tree, 'https', folder),
-    httpsVerifyIncoming: value(tree, 'https', 'verify_incoming') === true,
-  };
 }
 
 function certificates(tree: SourceObject, block: Block, folder: string): HttpsConfig {

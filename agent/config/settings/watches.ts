@@ -2,11 +2,33 @@
  * `watches`, as in Consul: a handler runs when the response of an API path has changed. Watches of features that
  * rollcall does not have are ignored with a warning.
  */
+
 import { z } from 'zod';
 import { parseDuration } from '../../../proto/text/duration.ts';
-import type { WatchConfig, WatchHandler } from '../agent-config.ts';
 import type { Problems } from '../problems.ts';
+import { setting } from '../setting.ts';
 import { type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
+
+/** A handler that runs when the response of an API path has changed. */
+export interface WatchConfig {
+  readonly type: string;
+  /** Path and query of the HTTP API. */
+  readonly path: string;
+  /** ACL token; must not be shown. */
+  readonly token: string;
+  readonly handler: WatchHandler;
+}
+
+export type WatchHandler =
+  | { readonly type: 'script'; readonly args: readonly string[] }
+  | {
+      readonly type: 'http';
+      readonly url: string;
+      readonly method: string;
+      readonly headers: Readonly<Record<string, readonly string[]>>;
+      readonly timeoutMs: number;
+      readonly tlsSkipVerify: boolean;
+    };
 
 const unsupported = ['key', 'keyprefix', 'connect_roots', 'connect_leaf', 'agent_service'] as const;
 
@@ -27,7 +49,7 @@ const httpHandler = z.strictObject({
   tls_skip_verify: z.boolean().optional().describe('Accept any certificate.'),
 });
 
-export const watchSchema = z
+const watchSchema = z
   .strictObject({
     type: z
       .enum(['services', 'service', 'nodes', 'checks', 'event', ...unsupported])
@@ -62,6 +84,22 @@ export const watchSchema = z
   });
 type Watch = z.output<typeof watchSchema>;
 
+export const watchSettings = {
+  watches: setting({
+    key: 'watches',
+    description: 'Handlers that run when services, nodes, checks or events change.',
+    schema: z.array(watchSchema),
+    convert: (watches) => resolveWatches(watches ?? []),
+    secret: (watches) => watches.flatMap(secretsOf),
+    reload: 'live',
+  }),
+};
+
+function secretsOf({ token, handler }: WatchConfig): readonly string[] {
+  const headers = Object.entries(handler.type === 'http' ? handler.headers : {});
+  return [token, ...headers.flatMap(([name, values]) => (/authorization|token/i.test(name) ? values : []))];
+}
+
 export function checkWatches(tree: SourceObject, problems: Problems): void {
   const watches = valueAt(tree, ['watches']);
   if (watches?.kind !== 'list') return;
@@ -77,11 +115,8 @@ function isUnsupported(type: string): boolean {
   return (unsupported as readonly string[]).includes(type);
 }
 
-/** The tree is valid. */
-export function resolveWatches(tree: SourceObject): readonly WatchConfig[] {
-  const watches = valueAt(tree, ['watches']);
-  if (watches === undefined) return [];
-  return (toPlain(watches) as readonly Watch[])
+function resolveWatches(watches: readonly Watch[]): readonly WatchConfig[] {
+  return watches
     .filter(({ type }) => !isUnsupported(type))
     .map((watch) => ({
       type: watch.type,

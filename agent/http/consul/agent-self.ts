@@ -30,19 +30,13 @@ export async function agentSelf(context: HttpContext) {
   };
 }
 
-/** Definitions and receivers of notifications are omitted: they may contain tokens, and other endpoints show them. */
+/** A setting that contains secrets is hidden as a whole. */
 function withoutSecrets(config: AgentConfig): Readonly<Record<string, unknown>> {
-  const {
-    encrypt,
-    secrets: _secrets,
-    aclTokens: _tokens,
-    watches: _watches,
-    checks: _checks,
-    services: _services,
-    notify: _notify,
-    ...shown
-  } = config;
-  return { ...shown, encrypt: encrypt === null ? null : '(hidden)' };
+  const shown = config.settingTable.map(({ field, secret }) => [
+    field,
+    secret && config[field] !== null ? '(hidden)' : config[field],
+  ]);
+  return { ...Object.fromEntries(shown), configPaths: config.configPaths };
 }
 
 async function stats(context: HttpContext): Promise<Record<string, Record<string, string>>> {

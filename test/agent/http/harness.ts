@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { onTestFinished } from 'vitest';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
+import { settingTable } from '../../../agent/config/settings/index.ts';
 import type {
   Member,
   Membership,
@@ -37,6 +38,7 @@ export function member(name: string, fields: Partial<Member> = {}): Member {
 }
 
 const agentConfig: Partial<AgentConfig> = {
+  settingTable,
   nodeName: 'client1',
   blockedEndpoints: [],
   writeNetworks: [],

@@ -1,0 +1,45 @@
+/** Settings that apply to all checks. */
+import { z } from 'zod';
+import { setting } from '../setting.ts';
+import { integer } from './value-types.ts';
+
+export const checkSettings = {
+  enableScriptChecks: setting({
+    key: 'enable_script_checks',
+    description:
+      'Allow script checks from files and from the HTTP API. Every client that can write to the API can then run programs.',
+    schema: z.boolean(),
+    default: false,
+    reload: 'live',
+  }),
+  enableLocalScriptChecks: setting({
+    key: 'enable_local_script_checks',
+    description: 'Allow script checks from configuration files.',
+    schema: z.boolean(),
+    default: false,
+    reload: 'live',
+  }),
+  checkOutputBytesMax: setting({
+    key: 'check_output_max_size',
+    description: 'Maximum output kept per run, in bytes.',
+    schema: integer(1, 1_048_576),
+    // As in Consul.
+    default: 4096,
+    reload: 'live',
+  }),
+  /** Status that Consul's API reports for a check without a result. */
+  pendingStatus: setting({
+    key: 'pending_status',
+    description: 'Status reported before the first result.',
+    schema: z.enum(['passing', 'warning', 'critical']),
+    default: 'critical',
+    reload: 'live',
+  }),
+  discardCheckOutput: setting({
+    key: 'discard_check_output',
+    description: 'Do not store the output of checks.',
+    schema: z.boolean(),
+    default: false,
+    reload: 'live',
+  }),
+};

@@ -1,0 +1,101 @@
+/** Keys for checks and services. `../definitions/` expands and validates their content. */
+import { z } from 'zod';
+import { combined, value } from '../setting.ts';
+
+/** Keys that can have a default for all checks. */
+const checkDefaults = [
+  'interval',
+  'timeout',
+  'retry_interval',
+  'recovery_interval',
+  'recovery_interval_max',
+  'status',
+  'success_before_passing',
+  'failures_before_warning',
+  'failures_before_critical',
+  'stale_after',
+  'output_max_size',
+] as const;
+
+const defaults = z
+  .strictObject({
+    check: z
+      .strictObject(
+        Object.fromEntries(checkDefaults.map((key) => [key, z.unknown().describe(`Default of \`${key}\`.`)])),
+      )
+      .partial()
+      .describe('Defaults for all checks.'),
+  })
+  .partial();
+
+const templates = z.record(
+  z.string(),
+  z
+    .strictObject({
+      parameters: z
+        .record(
+          z.string(),
+          z.union([z.string(), z.number(), z.boolean()], 'must be a string, a number, or true or false'),
+        )
+        .describe('Default values of parameters. A parameter without one is required.'),
+      check: z.record(z.string(), z.unknown()).describe('Check with parameters.'),
+      service: z.record(z.string(), z.unknown()).describe('Service with parameters.'),
+    })
+    .partial(),
+);
+
+/** `check` and `service` are moved to the lists when a file is read, so that their secrets are found there. */
+const single = { schema: z.record(z.string(), z.unknown()), secret: () => [] };
+
+export const definitionSettings = {
+  /** Checks of the node. Checks of a service are in its definition. */
+  checks: combined({
+    key: 'checks',
+    from: {
+      defaults: value({
+        key: 'defaults',
+        description: 'Defaults for definitions.',
+        schema: defaults,
+      }),
+      templates: value({
+        key: 'templates',
+        description: 'Templates for definitions; see `use` and `with`.',
+        schema: templates,
+      }),
+      one: value({
+        key: 'check',
+        description: 'A check of this node.',
+        ...single,
+      }),
+      all: value({
+        key: 'checks',
+        description: 'Checks of this node.',
+        schema: z.array(z.unknown()),
+        convert: (_, { definitions }) => definitions.checks,
+        secret: (checks) => checks.map(({ token }) => token),
+      }),
+    },
+    convert: ({ all }) => all,
+    reload: 'items',
+  }),
+  services: combined({
+    key: 'services',
+    from: {
+      one: value({
+        key: 'service',
+        description: 'A service of this node.',
+        ...single,
+      }),
+      all: value({
+        key: 'services',
+        description: 'Services of this node.',
+        schema: z.array(z.unknown()),
+        convert: (_, { definitions }) => definitions.services,
+        secret: (services) =>
+          services.flatMap((service) => [service, ...service.checks]).map(({ token }) => token),
+      }),
+    },
+    convert: ({ all }) => all,
+    reload: 'items',
+  }),
+};

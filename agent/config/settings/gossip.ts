@@ -1,0 +1,53 @@
+/** Membership and failure detection. */
+import { z } from 'zod';
+import { labelBytesMax } from '../../../proto/gossip/label.ts';
+import { setting } from '../setting.ts';
+import { gossipTimingSetting } from './gossip-timing.ts';
+import { duration, text, toMs } from './value-types.ts';
+
+export const gossipSettings = {
+  reconnectTimeoutMs: setting({
+    key: 'reconnect_timeout',
+    description: 'Time after which a failed member is removed.',
+    schema: duration(60_000, '1m'),
+    default: '72h',
+    convert: toMs,
+    reload: 'restart',
+  }),
+  /** Leave the cluster on SIGTERM, so that other members do not report a failure. */
+  leaveOnTerminate: setting({
+    key: 'leave_on_terminate',
+    description: 'Leave the cluster on SIGTERM.',
+    schema: z.boolean(),
+    default: true,
+    reload: 'live',
+  }),
+  /** `lan` within a site, `wan` between sites, `local` for many agents on one machine. */
+  gossipProfile: setting({
+    key: 'gossip_profile',
+    description: 'Timing of gossip.',
+    schema: z.enum(['lan', 'wan', 'local']),
+    default: 'lan',
+    devDefault: 'local',
+    reload: 'restart',
+  }),
+  gossipTiming: gossipTimingSetting,
+  /** Packets with another label are dropped, so that two clusters do not merge; '' for none. */
+  gossipLabel: setting({
+    key: 'gossip_label',
+    description: 'Label of all gossip packets. Members with different labels ignore each other.',
+    schema: text((value) => {
+      const { length } = Buffer.from(value, 'utf8');
+      return length > labelBytesMax ? `takes ${length} bytes of at most ${labelBytesMax}` : '';
+    }),
+    default: '',
+    reload: 'restart',
+  }),
+  gossipCrashDetection: setting({
+    key: 'gossip_crash_detection',
+    description: 'Treat a refused TCP connection to the gossip port as evidence that the agent has stopped.',
+    schema: z.boolean(),
+    default: true,
+    reload: 'restart',
+  }),
+};

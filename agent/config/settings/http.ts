@@ -1,0 +1,62 @@
+/** `http_config` and `limits`: headers and restrictions of the HTTP API. */
+import { isIP } from 'node:net';
+import { z } from 'zod';
+import { block, setting } from '../setting.ts';
+import { integer, text } from './value-types.ts';
+
+/** Header names and values as HTTP allows them. */
+const headerName = /^[A-Za-z0-9!#$%&'*+.^_`|~-]+$/;
+const headerValue = /^[\t\x20-\x7e\x80-\xff]*$/;
+
+const responseHeaders = z.record(z.string(), z.string()).superRefine((headers, context) => {
+  for (const [name, value] of Object.entries(headers)) {
+    const add = (message: string) => context.addIssue({ code: 'custom', message, path: [name] });
+    if (!headerName.test(name)) add('is not a valid header name');
+    else if (!headerValue.test(value)) add('contains a character that is not allowed in a header');
+  }
+});
+
+const network = text((value) => {
+  const [host = '', bits = '', ...more] = value.split('/');
+  const bitsMax = isIP(host) === 6 ? 128 : 32;
+  const sound = isIP(host) !== 0 && /^\d{1,3}$/.test(bits) && Number(bits) <= bitsMax && more.length === 0;
+  return sound ? '' : `must be a network such as 10.0.0.0/8, not "${value}"`;
+});
+
+export const httpSettings = {
+  ...block('http_config', 'HTTP API.', {
+    responseHeaders: setting({
+      key: 'http_config.response_headers',
+      description: 'Headers added to every HTTP response, for example for CORS.',
+      schema: responseHeaders,
+      convert: (headers) => headers ?? {},
+      reload: 'restart',
+    }),
+    blockedEndpoints: setting({
+      key: 'http_config.block_endpoints',
+      description: 'Path prefixes for which the HTTP API returns 403.',
+      schema: z.array(
+        text((path) => (path.startsWith('/') ? '' : 'must begin with "/", such as "/v1/agent"')),
+      ),
+      convert: (prefixes) => prefixes ?? [],
+      reload: 'live',
+    }),
+    /** Networks (CIDR) whose clients may send write requests; empty: all. */
+    writeNetworks: setting({
+      key: 'http_config.allow_write_http_from',
+      description: 'Networks whose clients may send write requests; default: all.',
+      schema: z.array(network),
+      convert: (networks) => networks ?? [],
+      reload: 'live',
+    }),
+  }),
+  ...block('limits', 'Limits for API clients.', {
+    httpConnectionsPerClientMax: setting({
+      key: 'limits.http_max_conns_per_client',
+      description: 'Maximum number of HTTP connections from one address; 0: no limit.',
+      schema: integer(0),
+      default: 0,
+      reload: 'live',
+    }),
+  }),
+};

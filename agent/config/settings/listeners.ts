@@ -1,0 +1,144 @@
+/** Addresses and ports on which the agent listens. */
+import { isIP } from 'node:net';
+import { assert } from '../../../proto/assert.ts';
+import type { Endpoint } from '../../../proto/host.ts';
+import { isUnspecified } from '../../../proto/text/address.ts';
+import { block, combined, setting, value } from '../setting.ts';
+import { integer, text } from './value-types.ts';
+
+const address = text((value) => (isIP(value) === 0 ? `must be an IP address, not "${value}"` : ''));
+
+const addresses = text((value) => {
+  const wrong = value.split(/\s+/).find((part) => part !== '' && part !== 'localhost' && isIP(part) === 0);
+  if (wrong !== undefined) return `must be IP addresses separated by spaces; "${wrong}" is not one`;
+  return value.trim() === '' ? 'must name at least one address' : '';
+});
+
+const port = integer(-1, 65_535);
+
+const ports = block('ports', 'Ports of the agent; 0 lets the system choose one.', {
+  http: value({
+    key: 'ports.http',
+    description: 'HTTP API and web page; -1 disables it.',
+    schema: port,
+    default: 8500,
+  }),
+  https: value({
+    key: 'ports.https',
+    description: 'HTTP API and web page over TLS; default: -1, disabled. Consul uses 8501.',
+    schema: port,
+    default: -1,
+  }),
+  readOnly: value({
+    key: 'ports.read_only',
+    description: 'Web page for visitors, who can change nothing; HTTP without TLS; default: -1, disabled.',
+    schema: port,
+    default: -1,
+  }),
+  statusPage: value({
+    key: 'ports.status_page',
+    description: 'Only the public status page; HTTP without TLS; default: -1, disabled.',
+    schema: port,
+    default: -1,
+  }),
+  serf: value({
+    key: 'ports.serf_lan',
+    description: 'Gossip, UDP and TCP.',
+    schema: port.min(0),
+    default: 8301,
+  }),
+  server: value({
+    key: 'ports.server',
+    description: 'Server RPC.',
+    schema: port.min(0),
+    default: 8300,
+  }),
+  dns: value({
+    key: 'ports.dns',
+    description: 'DNS, UDP and TCP; -1 disables it.',
+    schema: port,
+    default: 8600,
+  }),
+});
+
+const clientAddress = value({
+  key: 'client_addr',
+  description: 'IP addresses, separated by spaces, on which the HTTP API and DNS listen.',
+  schema: addresses,
+  default: '127.0.0.1',
+});
+
+/** Addresses of one listener; at least one. */
+function hosts({ key, description }: { key: string; description: string }) {
+  return combined({
+    key,
+    from: {
+      common: clientAddress,
+      ...block('addresses', 'Addresses per listener.', {
+        own: value({ key, description, schema: addresses }),
+      }),
+    },
+    convert: ({ common, own = common }) => {
+      const words = own.split(/\s+/).filter((word) => word !== '');
+      return [...new Set(words.map((word) => (word === 'localhost' ? '127.0.0.1' : word)))];
+    },
+    reload: 'restart',
+  });
+}
+
+export const listenerSettings = {
+  /** Address for gossip; servers also listen for RPC on this host. */
+  bind: setting({
+    key: 'bind_addr',
+    description: 'IP address on which gossip and server RPC listen.',
+    schema: address,
+    // All addresses of the host. `advertise.ts` chooses the one that other members use.
+    default: '0.0.0.0',
+    devDefault: '127.0.0.1',
+    convert: (host, context): Endpoint => ({ host, port: ports.serf.read(context) }),
+    reload: 'restart',
+  }),
+  /** Address that other members use to reach this agent; never an unspecified address. */
+  advertise: setting({
+    key: 'advertise_addr',
+    description: 'IP address that other members use to reach this agent; default: bind_addr.',
+    schema: text((value) => {
+      if (isIP(value) === 0) return `must be an IP address, not "${value}"`;
+      return isUnspecified(value) ? `must be an address that others can reach, not "${value}"` : '';
+    }),
+    convert: (host, context): Endpoint => {
+      assert(host !== undefined, 'the rules have derived advertise_addr');
+      return { host, port: ports.serf.read(context) };
+    },
+    reload: 'restart',
+  }),
+  clientHosts: {
+    ...hosts({
+      key: 'addresses.http',
+      description: 'Addresses of the HTTP API; overrides client_addr.',
+    }),
+    key: 'client_addr',
+  },
+  httpsHosts: hosts({
+    key: 'addresses.https',
+    description: 'Addresses of the HTTP API over TLS; overrides client_addr.',
+  }),
+  readOnlyHosts: hosts({
+    key: 'addresses.read_only',
+    description: 'Addresses of the read-only listener; overrides client_addr.',
+  }),
+  statusPageHosts: hosts({
+    key: 'addresses.status_page',
+    description: 'Addresses of the listener for the status page; overrides client_addr.',
+  }),
+  dnsHosts: hosts({
+    key: 'addresses.dns',
+    description: 'Addresses of the DNS server; overrides client_addr.',
+  }),
+  /** 0 lets the system choose a port; -1 disables the listener. */
+  ports: combined({
+    key: 'ports',
+    from: ports,
+    reload: 'restart',
+  }),
+};

@@ -1,0 +1,40 @@
+/** Limits of the event log and the journal. An event is removed when it exceeds either limit. */
+import { block, setting } from '../setting.ts';
+import { duration, integer, toMs } from './value-types.ts';
+
+export const retentionSettings = {
+  ...block('event_log', 'Retention of the event log on servers.', {
+    eventsKeptMax: setting({
+      key: 'event_log.max_events',
+      description: 'Maximum number of events.',
+      schema: integer(1_000, 1_000_000_000),
+      default: 1_000_000,
+      reload: 'restart',
+    }),
+    eventsKeptMs: setting({
+      key: 'event_log.max_age',
+      description: 'Maximum age of an event.',
+      schema: duration(60_000, '1m'),
+      // 30 days.
+      default: '720h',
+      convert: toMs,
+      reload: 'restart',
+    }),
+  }),
+  ...block('journal', 'Changes that are stored while no server is reachable.', {
+    journalRecordsMax: setting({
+      key: 'journal.max_records',
+      description: 'Maximum number of records.',
+      schema: integer(100, 10_000_000),
+      default: 100_000,
+      reload: 'restart',
+    }),
+    journalBytesMax: setting({
+      key: 'journal.max_bytes',
+      description: 'Maximum size in bytes.',
+      schema: integer(65_536, 4_294_967_296),
+      default: 64 * 1024 * 1024,
+      reload: 'restart',
+    }),
+  }),
+};
