@@ -29,8 +29,8 @@ import { LeaderTasks, type LeaderTasksLimits } from './leader/leader-tasks.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
 import { QuorumAlarm } from './notify/quorum-alarm.ts';
 import type { SoftState } from './raft/ready.ts';
+import { makeHandlers } from './rpc/dispatch.ts';
 import { localRpc } from './rpc/in-process.ts';
-import { makeHandlers } from './rpc/methods/index.ts';
 
 export type { ServerFolder, ServerLinks, ServerTransport, TransportHost } from './host.ts';
 

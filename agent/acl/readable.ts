@@ -48,7 +48,7 @@ export function readable(
         if (method !== 'catalog.query' || access === fullAccess) return answer;
         const { query } = params as RpcCalls['catalog.query']['params'];
         const found = answer as RpcCalls['catalog.query']['answer'];
-        return { ...found, rows: filterRows(access, query, found.rows) } as RpcCalls[M]['answer'];
+        return { ...found, rows: filterRows(access, query, found.rows) } as never;
       },
     },
   };

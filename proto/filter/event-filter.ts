@@ -33,11 +33,12 @@ export const everyEvent: EventFilter = {
   checks: [],
   statuses: [],
   tags: [],
+  labels: [],
   expression: '',
 };
 
 /** True if the filter needs the current rows of services or checks. */
-export function needsCatalog({ tags, labels = [] }: EventFilter): boolean {
+export function needsCatalog({ tags, labels }: EventFilter): boolean {
   return tags.length > 0 || labels.length > 0;
 }
 
@@ -78,7 +79,7 @@ export function compileEventFilter(
       return wanted.every((tag) => tags.includes(tag));
     });
   }
-  for (const [name, value] of (filter.labels ?? []).map(parseLabel)) {
+  for (const [name, value] of filter.labels.map(parseLabel)) {
     tests.push((event) => labelsOf(event.Node, event.Check)[name] === value);
   }
   if (filter.expression !== '') tests.push(passWhenTooLong(compileFilter(filter.expression, eventFields)));

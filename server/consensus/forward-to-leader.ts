@@ -5,7 +5,7 @@
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { ServerId } from '../../proto/raft.ts';
-import type { Rpc, RpcPeer } from '../../proto/rpc.ts';
+import type { Rpc } from '../../proto/rpc.ts';
 import type { Consensus } from './consensus.ts';
 
 export interface ForwardToLeaderPorts {
@@ -59,10 +59,13 @@ const meaning: Readonly<Record<ErrorCode, 'notWritten' | 'unknown' | 'rejected' 
   CANNOT_LISTEN: 'final',
 };
 
+/** `read` changes nothing. `idempotent` has the same effect when it runs twice, as a write with a key or a journal. */
+export type Idempotency = 'read' | 'idempotent' | 'notIdempotent';
+
 export interface LeaderRequest<T> {
-  readonly peer: RpcPeer;
-  /** `read` changes nothing. `idempotent` has the same effect when it runs twice, as a write with a key or a journal. */
-  readonly idempotency: 'read' | 'idempotent' | 'notIdempotent';
+  /** It comes from another server. */
+  readonly wasForwarded: boolean;
+  readonly idempotency: Idempotency;
   /** Runs it on this server, which leads. May still reject with NOT_LEADER. */
   local(consensus: Consensus): Promise<T>;
   /** Sends it to the leader. */
@@ -88,7 +91,7 @@ export class ForwardToLeader {
         return await this.#attempt(request, deadlineMs);
       } catch (error) {
         // The server that forwarded the request does the waiting.
-        if (this.#wasForwarded(request.peer) || !isExpected(error)) throw error;
+        if (request.wasForwarded || !isExpected(error)) throw error;
         const isUnknown = meaning[error.code] === 'unknown';
         mayBeWritten ||= isUnknown && request.idempotency !== 'read';
         const mayRetry =
@@ -108,7 +111,7 @@ export class ForwardToLeader {
     if (halted !== null) throw halted;
     const { leader } = softState;
     if (leader === this.#ports.id) return request.local(consensus);
-    if (this.#wasForwarded(request.peer)) {
+    if (request.wasForwarded) {
       throw new ExpectedError('NOT_LEADER', undefined, { data: { leader } });
     }
     if (leader === null) throw new ExpectedError('NO_LEADER');
@@ -119,10 +122,6 @@ export class ForwardToLeader {
   /** The leader's disk has failed and it steps down. Nothing was written, and the remaining servers elect a new leader. */
   #leaderFailed(error: ExpectedError): boolean {
     return error.code === 'CANNOT_WRITE' && this.#ports.consensus()?.raftNode.halted === null;
-  }
-
-  #wasForwarded(peer: RpcPeer): boolean {
-    return peer.kind === 'server' && peer.nodeId !== this.#ports.id;
   }
 
   #leaderChangeOr(timeoutMs: number): Promise<void> {

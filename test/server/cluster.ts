@@ -2,7 +2,7 @@
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { RaftMessage } from '../../proto/raft.ts';
-import type { Rpc, RpcHandlers, RpcPeer } from '../../proto/rpc.ts';
+import type { CallOptions, Rpc, RpcHandlers, RpcPeer } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { DataFolder } from '../../proto/store/data-dir.ts';
 import type { Consensus } from '../../server/consensus/consensus.ts';
@@ -241,7 +241,10 @@ export class TestServer {
   }
 
   #rpc(host: TransportHost, process: VirtualProcess, to: string): Rpc {
-    type CallOptions = { timeoutMs?: number; signal?: AbortSignal };
+    const peerWith = ({ token }: CallOptions = {}): RpcPeer => ({
+      ...host.identity(),
+      ...(token !== undefined && { token }),
+    });
     const call = (method: string, params: unknown, options?: CallOptions): Promise<unknown> => {
       const other = this.#other(to);
       return new Promise((resolve, reject) => {
@@ -263,7 +266,7 @@ export class TestServer {
             | ((params: unknown, peer: RpcPeer) => Promise<unknown>)
             | undefined;
           if (handler === undefined) return back(() => reject(new ExpectedError('CONNECTION_LOST')));
-          handler(params, host.identity()).then(
+          handler(params, peerWith(options)).then(
             (answer) => back(() => resolve(answer)),
             (error: unknown) => back(() => reject(error)),
           );
@@ -274,12 +277,12 @@ export class TestServer {
       this: TestServer,
       method: 'events.read',
       params: never,
-      options?: { signal?: AbortSignal },
+      options?: CallOptions,
     ) {
       const handlers = this.#other(to)?.handlers;
       if (handlers == null) throw new ExpectedError('CONNECTION_LOST');
       const signal = options?.signal ?? new AbortController().signal;
-      yield* handlers.streams[method](params, host.identity(), signal);
+      yield* handlers.streams[method](params, peerWith(options), signal);
     };
     const send = (method: string, params: unknown): void => {
       const other = this.#other(to);

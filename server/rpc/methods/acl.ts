@@ -1,67 +1,40 @@
 /** Reads and changes tokens and policies. */
-import { z } from 'zod';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import type { RpcCalls, RpcPeer } from '../../../proto/rpc.ts';
-import { type AclPolicy, tokenInput } from '../../../proto/schema/acl.ts';
-import { aclCommand } from '../../../proto/schema/command.ts';
+import type { AclPolicy } from '../../../proto/schema/acl.ts';
+import { aclRpc } from '../../../proto/schema/rpc/acl.ts';
+import type { TokenAccess } from '../../acl/token-access.ts';
+import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
-import { onLeader } from './on-leader.ts';
-import { validateParams } from './validate-params.ts';
 
-type Resolve = RpcCalls['acl.resolve'];
-
-const resolveParams = z.object({ secret: z.string().max(1_024) });
-const writeParams = z.object({ command: aclCommand });
-const bootstrapParams = z.object({ token: tokenInput });
-
-export function aclMethods(context: MethodContext) {
-  const tokensOf = () => {
-    if (context.tokens !== null) return context.tokens;
-    throw new ExpectedError('BAD_REQUEST', 'ACL support disabled', { status: 401 });
-  };
-  const resolveOnLeader = onLeader(
-    context,
-    'acl.resolve',
-    'read',
-    resolveParams,
-    async ({ secret }, { raftNode }) => {
-      await raftNode.readBarrier('default');
-      return tokensOf().resolve(secret);
+export const aclMethods = defineMethods(aclRpc, {
+  // The secret in the parameters is the proof, here and in `acl.self`.
+  'acl.resolve': {
+    access: 'anyone',
+    ...leaderRead,
+    // A token that this server does not have may be new.
+    runsOn: ({ secret }, { context }) => (hasToken(context, secret) ? 'any' : 'leader'),
+    handle: ({ secret }, { context }) => tokensOf(context).resolve(secret),
+  },
+  'acl.self': {
+    access: 'anyone',
+    ...leaderRead,
+    handle: ({ secret }, { context, consensus }) => {
+      const { accessorId } = tokensOf(context).resolve(secret);
+      const { tokens, policies, index } = consensus.fsm.state.acl;
+      const { secretHash: _, ...token } = tokens.get(accessorId)!;
+      return {
+        index,
+        token,
+        policies: token.policyIds.flatMap((id) => policies.get(id) ?? []).map(withoutParsed),
+      };
     },
-  );
-  return {
-    /** This server answers from its own state. It asks the leader for an unknown secret: the token may be new. */
-    'acl.resolve': async (params: Resolve['params'], peer: RpcPeer): Promise<Resolve['answer']> => {
-      const { secret } = validateParams(resolveParams, params);
-      try {
-        return tokensOf().resolve(secret);
-      } catch (error) {
-        const isLeader = context.consensus()?.raftNode.isLeader === true;
-        if (!isExpected(error, 'TOKEN_UNKNOWN') || isLeader) throw error;
-      }
-      return resolveOnLeader(params, peer);
-    },
-    'acl.self': onLeader(
-      context,
-      'acl.self',
-      'read',
-      resolveParams,
-      async ({ secret }, { raftNode, fsm }) => {
-        await raftNode.readBarrier('default');
-        const { accessorId } = tokensOf().resolve(secret);
-        const { tokens, policies, index } = fsm.state.acl;
-        const { secretHash: _, ...token } = tokens.get(accessorId)!;
-        return {
-          index,
-          token,
-          policies: token.policyIds.flatMap((id) => policies.get(id) ?? []).map(withoutParsed),
-        };
-      },
-    ),
-    'acl.list': onLeader(context, 'acl.list', 'read', z.object({}), async (_, { raftNode, fsm }) => {
-      tokensOf();
-      await raftNode.readBarrier('default');
-      const { tokens, policies, index } = fsm.state.acl;
+  },
+  'acl.list': {
+    access: 'acl:read',
+    ...leaderRead,
+    handle: (_, { context, consensus }) => {
+      tokensOf(context);
+      const { tokens, policies, index } = consensus.fsm.state.acl;
       const nowMs = context.clock.wallMs();
       const isValid = ({ expiresMs }: { expiresMs: number | null }) =>
         expiresMs === null || expiresMs > nowMs;
@@ -70,32 +43,46 @@ export function aclMethods(context: MethodContext) {
         policies: [...policies.values()].map(withoutParsed),
         tokens: [...tokens.values()].filter(isValid).map(({ secretHash: _, ...token }) => token),
       };
-    }),
-    'acl.write': onLeader(
-      context,
-      'acl.write',
-      'notIdempotent',
-      writeParams,
-      async ({ command }, { raftNode }) => {
-        tokensOf();
-        await raftNode.propose(command);
-        return {};
-      },
-    ),
-    'acl.bootstrap': onLeader(
-      context,
-      'acl.bootstrap',
-      'notIdempotent',
-      bootstrapParams,
-      async ({ token }, { raftNode }) => {
-        tokensOf();
-        const resetIndex = await context.aclReset.read();
-        await raftNode.propose({ kind: 'acl.bootstrap', v: 1, token, resetIndex });
-        if (resetIndex !== 0) await context.aclReset.remove();
-        return {};
-      },
-    ),
-  };
+    },
+  },
+  'acl.write': {
+    access: 'acl:write',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async ({ command }, { context, consensus }) => {
+      tokensOf(context);
+      await consensus.raftNode.propose(command);
+      return {};
+    },
+  },
+  // There is no token yet. The state machine allows it only once.
+  'acl.bootstrap': {
+    access: 'anyone',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async ({ token }, { context, consensus }) => {
+      tokensOf(context);
+      const resetIndex = await context.aclReset.read();
+      await consensus.raftNode.propose({ kind: 'acl.bootstrap', v: 1, token, resetIndex });
+      if (resetIndex !== 0) await context.aclReset.remove();
+      return {};
+    },
+  },
+});
+
+function tokensOf({ tokens }: MethodContext): TokenAccess {
+  if (tokens !== null) return tokens;
+  throw new ExpectedError('BAD_REQUEST', 'ACL support disabled', { status: 401 });
+}
+
+function hasToken(context: MethodContext, secret: string): boolean {
+  try {
+    tokensOf(context).resolve(secret);
+    return true;
+  } catch (error) {
+    if (!isExpected(error, 'TOKEN_UNKNOWN')) throw error;
+    return false;
+  }
 }
 
 function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy, 'parsedRules'> {

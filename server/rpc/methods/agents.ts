@@ -2,11 +2,11 @@
  * Passes requests on to the agent of a node, for what only that agent has or can do: newest outputs, measured values, runs, maintenance. Each agent is connected to one of the servers, so a server without that
  * connection asks the other servers.
  */
-import { z } from 'zod';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import type { RpcCalls, RpcPeer } from '../../../proto/rpc.ts';
-import { consensusOf, type MethodContext } from './context.ts';
-import { validateParams } from './validate-params.ts';
+import type { RpcCalls } from '../../../proto/rpc.ts';
+import { agentRpc } from '../../../proto/schema/rpc/agents.ts';
+import { defineMethods, type MethodRequest } from '../method.ts';
+import { consensusOf } from './context.ts';
 
 type AgentMethod = 'agent.output' | 'agent.values' | 'agent.run' | 'agent.maintenance';
 
@@ -17,33 +17,45 @@ const workTimeoutMs = 60_000;
 /** Added when another server passes the request on. */
 const detourMs = 500;
 
-const name = z.string().min(1).max(512);
-const paramsOf = {
-  'agent.output': z.object({ node: name, checks: z.array(z.string().max(1_024)).max(10_000) }),
-  'agent.values': z.object({ node: name, check: z.string().max(1_024) }),
-  'agent.run': z.object({ node: name, check: z.string().max(1_024) }),
-  'agent.maintenance': z.object({
-    node: name,
-    service: z.string().max(1_024),
-    enable: z.boolean(),
-    reason: z.string().max(4_096),
-  }),
-};
+export const agentMethods = defineMethods(agentRpc, {
+  'agent.output': {
+    access: 'anyone',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (params, request) => askAgent('agent.output', params, request),
+  },
+  'agent.values': {
+    access: 'anyone',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (params, request) => askAgent('agent.values', params, request),
+  },
+  'agent.run': {
+    access: ({ node }, { caller }) => caller.access().require('node:write', node),
+    runsOn: 'any',
+    idempotency: 'notIdempotent',
+    handle: (params, request) => askAgent('agent.run', params, request),
+  },
+  'agent.maintenance': {
+    access: ({ node }, { caller }) => caller.access().require('node:write', node),
+    runsOn: 'any',
+    idempotency: 'idempotent',
+    handle: (params, request) => askAgent('agent.maintenance', params, request),
+  },
+});
 
 /** Rejects with NOT_FOUND when no server has a connection to the agent. */
-export async function askAgent<M extends AgentMethod>(
-  context: MethodContext,
+async function askAgent<M extends AgentMethod>(
   method: M,
-  raw: RpcCalls[M]['params'],
-  peer: RpcPeer,
+  params: RpcCalls[M]['params'] & { readonly node: string },
+  { context, caller }: MethodRequest,
 ): Promise<RpcCalls[M]['answer']> {
-  const params = validateParams(paramsOf[method], raw) as RpcCalls[M]['params'];
   const timeoutMs = method === 'agent.run' || method === 'agent.maintenance' ? workTimeoutMs : agentTimeoutMs;
   const { fsm } = consensusOf(context);
   const row = fsm.state.catalog.node(params.node);
   const [agent] = row === undefined ? [] : context.agents(row.id);
   if (agent !== undefined) return agent.call(method, params, { timeoutMs });
-  const wasPassedOn = peer.kind === 'server' && peer.nodeId !== context.id;
+  const wasPassedOn = caller.kind === 'server';
   if (row === undefined || wasPassedOn) throw noConnection(params.node);
   // The agent of a server is connected to that server only.
   const others = fsm.state.servers.has(row.id) ? [row.id] : context.otherServers();

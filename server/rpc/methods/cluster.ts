@@ -1,26 +1,68 @@
 /** Status of a server, and changes of leadership and membership. */
-import { z } from 'zod';
-import { ExpectedError } from '../../../proto/errors.ts';
-import type { RpcCalls, RpcPeer } from '../../../proto/rpc.ts';
-import { transferLeadership } from '../../consensus/transfer-leadership.ts';
+import type { RpcCalls } from '../../../proto/rpc.ts';
+import { clusterRpc } from '../../../proto/schema/rpc/cluster.ts';
 import type { State } from '../../fsm/state.ts';
-import { consensusOf, leaderTasksOf, type MethodContext } from './context.ts';
-import { onLeader } from './on-leader.ts';
-import { validateParams } from './validate-params.ts';
+import { defineMethods } from '../method.ts';
+import { leaderTasksOf, type MethodContext } from './context.ts';
 
-const snapshotParams = z.object({
-  meta: z.looseObject({ index: z.number().int(), term: z.number().int() }),
-  position: z.number().int().nonnegative(),
-});
-
-const identityParams = z.object({
-  clusterId: z.uuid(),
-  logId: z.uuid(),
-  voters: z
-    .array(z.object({ id: z.string().min(1), address: z.string() }))
-    .min(1)
-    .max(100),
-  formerly: z.array(z.uuid()).max(100).optional(),
+export const clusterMethods = defineMethods(clusterRpc, {
+  // As in Consul. It also tells why there is no leader, when no token can be resolved.
+  status: {
+    access: 'anyone',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (_, { context }) => status(context),
+  },
+  'bootstrap.status': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (_, { context }) => context.bootstrapStatus(),
+  },
+  'bootstrap.take': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'idempotent',
+    handle: (identity, { context }) => context.acceptIdentity(identity),
+  },
+  'server.refill': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'notIdempotent',
+    handle: async (identity, { context }) => {
+      await context.refill(identity);
+      return {};
+    },
+  },
+  'snapshot.read': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (params, { consensus, caller }) => consensus.snapshotter.serve(params, caller.nodeId),
+  },
+  'server.leave': {
+    access: 'servers',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async ({ nodeId }, { context }) => {
+      await leaderTasksOf(context).autopilot.remove(nodeId);
+      return {};
+    },
+  },
+  'leader.time': {
+    access: 'anyone',
+    runsOn: 'leader',
+    idempotency: 'read',
+    handle: (_, { context }) => ({ wallMs: context.clock.wallMs() }),
+  },
+  'raft.messages': {
+    access: 'servers',
+    handle: ({ messages }, { context, caller }) => {
+      // Raft trusts the sender in a message, so it must match the connection.
+      const own = messages.filter((message) => message?.from === caller.nodeId);
+      context.consensus()?.raftNode.receive(own);
+    },
+  },
 });
 
 /** Status of this server, without asking others. */
@@ -65,48 +107,3 @@ const nothingYet: RpcCalls['status']['answer'] = {
   firstOffset: 1,
   lastOffset: 0,
 };
-
-export function clusterMethods(context: MethodContext) {
-  return {
-    status: async () => status(context),
-    'bootstrap.status': async () => context.bootstrapStatus(),
-    'bootstrap.take': async (params: RpcCalls['bootstrap.take']['params'], peer: RpcPeer) => {
-      if (peer.kind === 'server') return context.acceptIdentity(validateParams(identityParams, params));
-      throw new ExpectedError('BAD_REQUEST', 'only a server can add servers to a cluster');
-    },
-    'server.refill': async (params: RpcCalls['server.refill']['params'], peer: RpcPeer) => {
-      if (peer.kind !== 'server') {
-        throw new ExpectedError('BAD_REQUEST', 'only a server can replace the log of a server');
-      }
-      await context.refill(validateParams(identityParams, params));
-      return {};
-    },
-    'snapshot.read': async (params: RpcCalls['snapshot.read']['params'], peer: RpcPeer) => {
-      validateParams(snapshotParams, params);
-      return consensusOf(context).snapshotter.serve(params, peer.nodeId);
-    },
-    'server.leave': onLeader(
-      context,
-      'server.leave',
-      'notIdempotent',
-      z.object({ nodeId: z.string().min(1) }),
-      async ({ nodeId }) => {
-        await leaderTasksOf(context).autopilot.remove(nodeId);
-        return {};
-      },
-    ),
-    'leader.time': onLeader(context, 'leader.time', 'idempotent', z.object({}), async () => ({
-      wallMs: context.clock.wallMs(),
-    })),
-    'leader.transfer': onLeader(
-      context,
-      'leader.transfer',
-      'notIdempotent',
-      z.object({ to: z.string() }),
-      async ({ to }, { raftNode }) => {
-        await transferLeadership(raftNode, context.clock, to);
-        return {};
-      },
-    ),
-  };
-}

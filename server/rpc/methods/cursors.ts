@@ -1,36 +1,30 @@
 /** Cursors of subscribers. */
-import { z } from 'zod';
-import { cursorName } from '../../../proto/schema/command.ts';
-import { leaderTasksOf, type MethodContext } from './context.ts';
-import { onLeader } from './on-leader.ts';
+import { cursorRpc } from '../../../proto/schema/rpc/cursors.ts';
+import { defineMethods, leaderRead } from '../method.ts';
+import { leaderTasksOf } from './context.ts';
 
-const acknowledgeParams = z.object({ name: cursorName, offset: z.number().int().nonnegative() });
-
-export function cursorMethods(context: MethodContext) {
-  return {
-    'cursor.acknowledge': onLeader(
-      context,
-      'cursor.acknowledge',
-      'idempotent',
-      acknowledgeParams,
-      async ({ name, offset }) => {
-        await leaderTasksOf(context).cursors.acknowledge(name, offset);
-        return { offset };
-      },
-    ),
-    'cursor.remove': onLeader(
-      context,
-      'cursor.remove',
-      'idempotent',
-      z.object({ name: cursorName }),
-      async ({ name }, { raftNode }) => {
-        await raftNode.propose({ kind: 'cursor.remove', v: 1, name });
-        return {};
-      },
-    ),
-    'cursor.list': onLeader(context, 'cursor.list', 'read', z.object({}), async (_, { raftNode }) => {
-      await raftNode.readBarrier('default');
-      return { cursors: leaderTasksOf(context).cursors.list() };
-    }),
-  };
-}
+export const cursorMethods = defineMethods(cursorRpc, {
+  'cursor.acknowledge': {
+    access: ({ name }, { caller }) => caller.access().require('event:write', name),
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ name, offset }, { context }) => {
+      await leaderTasksOf(context).cursors.acknowledge(name, offset);
+      return { offset };
+    },
+  },
+  'cursor.remove': {
+    access: ({ name }, { caller }) => caller.access().require('event:write', name),
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ name }, { consensus }) => {
+      await consensus.raftNode.propose({ kind: 'cursor.remove', v: 1, name });
+      return {};
+    },
+  },
+  'cursor.list': {
+    access: 'anyone',
+    ...leaderRead,
+    handle: (_, { context }) => ({ cursors: leaderTasksOf(context).cursors.list() }),
+  },
+});

@@ -1,113 +1,75 @@
 /** Subscriptions to the event log over RPC. */
-import { z } from 'zod';
 import { canReadEvent } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
-import type { RpcCalls, RpcPeer, RpcStreams } from '../../../proto/rpc.ts';
+import type { RpcStreams } from '../../../proto/rpc.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
-import { cursorName } from '../../../proto/schema/command.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { eventRpc } from '../../../proto/schema/rpc/events.ts';
 import { positionOf } from '../../../proto/schema/stream-position.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import { holdMs } from '../../consensus/forward-to-leader.ts';
 import { onLeaderLost } from '../../consensus/leader-loss.ts';
 import { fetchFromPeers } from '../../events/backfill.ts';
 import { type SubscriptionItem, subscribe } from '../../events/subscription.ts';
-import { consensusOf, leaderTasksOf, type MethodContext, untilStopped } from './context.ts';
-import { leaderOf } from './on-leader.ts';
-import { validateParams } from './validate-params.ts';
+import type { Caller } from '../caller.ts';
+import { defineMethods } from '../method.ts';
+import { leaderTasksOf, type MethodContext, untilStopped } from './context.ts';
 
 type Read = RpcStreams['events.read'];
+type ReadParams = Read['params'];
 
-const names = z.array(z.string().max(1_000)).max(1_000);
-const readParams = z.object({
-  after: z.number().int().nonnegative().nullable(),
-  logId: z.string().max(128),
-  filter: z.object({
-    kinds: names,
-    nodes: names,
-    services: names,
-    checks: names,
-    statuses: names,
-    tags: names,
-    labels: names.optional(),
-    expression: z.string(),
-  }),
-  checksToken: z.boolean().optional(),
-  cursor: cursorName.optional(),
-  confirms: z.boolean().optional(),
+export const eventMethods = defineMethods(eventRpc, {
+  'events.read': {
+    access: 'anyone',
+    runsOn: ({ cursor }) => (cursor === undefined ? 'any' : 'leader'),
+    handle: (params, { context, consensus, caller }, signal) =>
+      untilStopped(context, signal, (ended) => readUntil(context, consensus, params, caller, ended)),
+  },
+  'events.history': {
+    access: 'anyone',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (query, { consensus }) => consensus.history.read(query),
+  },
+  'events.serviceHistory': {
+    access: 'anyone',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: ({ name, sinceMs }, { consensus }) => consensus.history.readService(name, sinceMs),
+  },
 });
-
-const serviceHistoryParams = z.object({ name: z.string().min(1), sinceMs: z.number().nonnegative() });
-const historyParams = z.object({
-  node: z.string().min(1),
-  check: z.string(),
-  sinceMs: z.number().nonnegative(),
-});
-
-export async function* read(
-  context: MethodContext,
-  raw: Read['params'],
-  peer: RpcPeer,
-  signal: AbortSignal,
-): AsyncGenerator<Read['item'], void, undefined> {
-  const params = validateParams(readParams, raw);
-  const consensus = consensusOf(context);
-  yield* untilStopped(context, signal, (ended) => readUntil(context, consensus, params, peer, ended));
-}
 
 async function* readUntil(
   context: MethodContext,
   consensus: Consensus,
   params: ReadParams,
-  peer: RpcPeer,
+  caller: Caller,
   ended: AbortController,
 ): AsyncGenerator<Read['item'], void, undefined> {
   const { cursor } = params;
-  if (cursor === undefined && peer.kind === 'agent' && peer.nodeId !== context.id) {
-    yield* readWhileLed(context, consensus, params, peer, ended);
+  if (cursor === undefined && (caller.kind === 'agent' || caller.kind === 'unknown')) {
+    yield* readWhileLed(context, consensus, params, caller, ended);
   } else if (cursor === undefined) {
-    for await (const item of subscribeHere(context, consensus, params, peer, ended.signal))
+    for await (const item of subscribeHere(context, consensus, params, caller, ended.signal))
       yield recordOf(item);
-  } else if (consensus.raftNode.isLeader) {
-    yield* readWithCursor(context, consensus, { ...params, cursor }, peer, ended.signal);
   } else {
-    yield* leaderOf(context, peer).stream('events.read', params, {
-      signal: ended.signal,
-      ...(peer.token === undefined ? {} : { token: peer.token }),
-    });
+    yield* readWithCursor(context, consensus, { ...params, cursor }, caller, ended.signal);
   }
 }
-
-export async function history(
-  context: MethodContext,
-  raw: RpcCalls['events.history']['params'],
-): Promise<RpcCalls['events.history']['answer']> {
-  return consensusOf(context).history.read(validateParams(historyParams, raw));
-}
-
-export async function serviceHistory(
-  context: MethodContext,
-  raw: RpcCalls['events.serviceHistory']['params'],
-): Promise<RpcCalls['events.serviceHistory']['answer']> {
-  const { name, sinceMs } = validateParams(serviceHistoryParams, raw);
-  return consensusOf(context).history.readService(name, sinceMs);
-}
-
-type ReadParams = Read['params'];
 
 function subscribeHere(
   context: MethodContext,
   consensus: Consensus,
   { after, logId, filter, checksToken }: ReadParams,
-  peer: RpcPeer,
+  caller: Caller,
   signal: AbortSignal,
 ): AsyncGenerator<SubscriptionItem, void, undefined> {
   const serviceOf = (node: string, id: string) => consensus.fsm.state.catalog.service(node, id);
   const isWanted = compileEventFilter(filter, serviceOf, (node, check) =>
     labelsOf(consensus.fsm.state.catalog.check(node, check)),
   );
-  const access = checksToken ? context.tokens?.follow(peer.token ?? '') : undefined;
+  const access = checksToken ? caller.access : undefined;
   const matches =
     access === undefined
       ? isWanted
@@ -135,7 +97,7 @@ async function* readWhileLed(
   context: MethodContext,
   consensus: Consensus,
   params: ReadParams,
-  peer: RpcPeer,
+  caller: Caller,
   ended: AbortController,
 ): AsyncGenerator<Read['item'], void, undefined> {
   let isLeft = false;
@@ -145,7 +107,7 @@ async function* readWhileLed(
   });
   let at = params.after;
   try {
-    for await (const item of subscribeHere(context, consensus, params, peer, ended.signal)) {
+    for await (const item of subscribeHere(context, consensus, params, caller, ended.signal)) {
       const record = recordOf(item);
       at = positionOf(record, at);
       yield record;
@@ -164,7 +126,7 @@ async function* readWithCursor(
   context: MethodContext,
   consensus: Consensus,
   params: ReadParams & { readonly cursor: string },
-  peer: RpcPeer,
+  caller: Caller,
   signal: AbortSignal,
 ): AsyncGenerator<Read['item'], void, undefined> {
   const { cursors } = leaderTasksOf(context);
@@ -182,7 +144,7 @@ async function* readWithCursor(
     if (params.confirms) lease.acknowledge(after);
     // The subscriber can continue from here after an election, even when no event followed.
     yield { Position: after };
-    for await (const item of subscribeHere(context, consensus, { ...params, after }, peer, signal)) {
+    for await (const item of subscribeHere(context, consensus, { ...params, after }, caller, signal)) {
       lease.deliver('event' in item ? item.event.offset : undefined);
       yield recordOf(item);
       lease.accepted();

@@ -1,10 +1,10 @@
 /** Checks whether another running agent uses the same node id, because its data directory was copied. */
-import { z } from 'zod';
 import { isExpected } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/host.ts';
 import type { NodeIdHolder, Rpc, RpcCalls } from '../../../proto/rpc.ts';
+import { nodeClaimRpc } from '../../../proto/schema/rpc/node-claim.ts';
+import { defineMethods } from '../method.ts';
 import type { MethodContext } from './context.ts';
-import { validateParams } from './validate-params.ts';
 
 type Claim = RpcCalls['node.claim'];
 
@@ -12,20 +12,19 @@ type Claim = RpcCalls['node.claim'];
 const agentTimeoutMs = 1_000;
 const serverTimeoutMs = 1_500;
 
-const text = z.string().max(512);
-const claimParams = z.object({
-  claim: z.object({
-    nodeId: z.string().min(1).max(128),
-    node: text,
-    address: text,
-    instance: text,
-    runningMs: z.number().nonnegative(),
-  }),
-  forwarded: z.boolean(),
+export const nodeClaimMethods = defineMethods(nodeClaimRpc, {
+  'node.claim': {
+    access: 'anyone',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (params, { context }) => claim(context, params),
+  },
 });
 
-export async function claim(context: MethodContext, raw: Claim['params']): Promise<Claim['answer']> {
-  const { claim, forwarded } = validateParams(claimParams, raw);
+export async function claim(
+  context: MethodContext,
+  { claim, forwarded }: Claim['params'],
+): Promise<Claim['answer']> {
   const ask = (rpc: Pick<Rpc, 'call'>, timeoutMs: number) => {
     const answer = rpc.call('node.claim', { claim, forwarded: true }, { timeoutMs });
     return holderOf(answer, context.clock, timeoutMs);

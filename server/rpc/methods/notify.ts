@@ -1,36 +1,46 @@
 /** Notifications: what was delivered, what waits, and what failed. */
-import { z } from 'zod';
 import type { RpcCalls } from '../../../proto/rpc.ts';
+import { notifyRpc } from '../../../proto/schema/rpc/notify.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';
 import { type FailedNotice, type RecentNotification, recordsOf } from '../../notify/records.ts';
-import { leaderTasksOf, type MethodContext } from './context.ts';
-import { onLeader } from './on-leader.ts';
+import { defineMethods } from '../method.ts';
+import { leaderTasksOf } from './context.ts';
 
-const noParams = z.object({});
-
-export function notifyMethods(context: MethodContext) {
-  const core = () => leaderTasksOf(context).notify.core;
-  return {
-    'notify.status': onLeader(context, 'notify.status', 'read', noParams, async (_, { fsm }) => {
-      const { notify, events } = fsm.state;
+export const notifyMethods = defineMethods(notifyRpc, {
+  'notify.status': {
+    access: 'anyone',
+    runsOn: 'leader',
+    idempotency: 'read',
+    handle: (_, { context, consensus }) => {
+      const { notify, events } = consensus.fsm.state;
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atMs - a.atMs);
-      const running = core();
+      const running = leaderTasksOf(context).notify.core;
       return {
         configured: running !== null,
         lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
         receivers: running?.status() ?? [],
         recent: recent.map(withoutSequence),
       };
-    }),
-    'notify.failed': onLeader(context, 'notify.failed', 'read', noParams, async (_, { fsm }) => {
-      const failed = recordsOf<FailedNotice>(fsm.state.notify, 'failed').map(({ result }) => result);
+    },
+  },
+  'notify.failed': {
+    access: 'operator:read',
+    runsOn: 'leader',
+    idempotency: 'read',
+    handle: (_, { consensus }) => {
+      const failed = recordsOf<FailedNotice>(consensus.fsm.state.notify, 'failed').map(
+        ({ result }) => result,
+      );
       return { failed: failed.sort((a, b) => a.sequence - b.sequence).map(withoutSequence) };
-    }),
-    'notify.retry': onLeader(context, 'notify.retry', 'idempotent', noParams, async () => ({
-      count: leaderTasksOf(context).notify.retryFailed(),
-    })),
-  };
-}
+    },
+  },
+  'notify.retry': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: (_, { context }) => ({ count: leaderTasksOf(context).notify.retryFailed() }),
+  },
+});
 
 function withoutSequence({
   sequence: _,

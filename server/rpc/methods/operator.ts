@@ -2,69 +2,55 @@
  * Operator commands for servers. They run on the leader and are rejected if the cluster would lose its
  * quorum.
  */
-import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft.ts';
-import type { RpcCalls, RpcPeer, ServerEntry } from '../../../proto/rpc.ts';
-import { autopilotConfig } from '../../../proto/schema/command.ts';
+import type { ParamsOf, RpcCalls, ServerEntry } from '../../../proto/rpc.ts';
+import { operatorRpc } from '../../../proto/schema/rpc/operator.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
+import { transferLeadership } from '../../consensus/transfer-leadership.ts';
 import { failureTolerance } from '../../leader/server-health.ts';
-import { consensusOf, leaderTasksOf, type MethodContext } from './context.ts';
-import { onLeader } from './on-leader.ts';
-import { validateParams } from './validate-params.ts';
-
-const listParams = z.object({ stale: z.boolean() });
-const whichParams = z.object({ id: z.string().max(256), address: z.string().max(256) });
-const configureParams = z.object({
-  config: autopilotConfig,
-  ifIndex: z.int().nonnegative().nullable(),
-});
-
-type Which = z.output<typeof whichParams>;
+import { defineMethods, leaderRead } from '../method.ts';
+import { leaderTasksOf, type MethodContext } from './context.ts';
 
 type Change = 'server.remove' | 'server.promote';
 
-export function operatorMethods(context: MethodContext) {
-  const change = (method: Change, act: (id: ServerId, consensus: Consensus) => Promise<void>) =>
-    onLeader(context, method, 'notIdempotent', whichParams, async (which, consensus) => {
-      await act(serverOf(consensus, which, method), consensus);
-      return {};
-    });
-  const listOnLeader = onLeader(context, 'server.list', 'idempotent', listParams, async (_, consensus) => {
-    await consensus.raftNode.readBarrier('default');
-    return { servers: entriesOf(consensus) };
-  });
-  return {
-    'server.list': async (params: RpcCalls['server.list']['params'], peer: RpcPeer) => {
-      const { stale } = validateParams(listParams, params);
-      return stale ? { servers: entriesOf(consensusOf(context)) } : listOnLeader(params, peer);
+export const operatorMethods = defineMethods(operatorRpc, {
+  'server.list': {
+    access: 'anyone',
+    ...leaderRead,
+    runsOn: ({ stale }) => (stale ? 'any' : 'leader'),
+    handle: (_, { consensus }) => ({ servers: entriesOf(consensus) }),
+  },
+  'server.health': {
+    access: 'anyone',
+    runsOn: 'leader',
+    idempotency: 'read',
+    handle: (_, { context, consensus }) => healthOf(context, consensus),
+  },
+  'autopilot.config': {
+    access: 'anyone',
+    ...leaderRead,
+    handle: (_, { context, consensus }) => {
+      const { createIndex = 0, modifyIndex = 0 } = consensus.fsm.state.autopilot ?? {};
+      return { ...leaderTasksOf(context).autopilot.config(), createIndex, modifyIndex };
     },
-    'server.health': onLeader(context, 'server.health', 'idempotent', z.object({}), async (_, consensus) =>
-      healthOf(context, consensus),
-    ),
-    'autopilot.config': onLeader(
-      context,
-      'autopilot.config',
-      'read',
-      z.object({}),
-      async (_, { raftNode, fsm }) => {
-        await raftNode.readBarrier('default');
-        const { createIndex = 0, modifyIndex = 0 } = fsm.state.autopilot ?? {};
-        return { ...leaderTasksOf(context).autopilot.config(), createIndex, modifyIndex };
-      },
-    ),
-    'autopilot.configure': onLeader(
-      context,
-      'autopilot.configure',
-      'notIdempotent',
-      configureParams,
-      async (params, { raftNode }) => {
-        await raftNode.propose({ kind: 'autopilot.configure', v: 1, ...params });
-        return {};
-      },
-    ),
-    'server.remove': change('server.remove', async (id, { raftNode }) => {
-      const ban = (banned: boolean) => raftNode.propose({ kind: 'server.ban', v: 1, id, banned });
+  },
+  'autopilot.configure': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async (params, { consensus }) => {
+      await consensus.raftNode.propose({ kind: 'autopilot.configure', v: 1, ...params });
+      return {};
+    },
+  },
+  'server.remove': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async (which, { context, consensus }) => {
+      const id = serverOf(consensus, which, 'server.remove');
+      const ban = (banned: boolean) => consensus.raftNode.propose({ kind: 'server.ban', v: 1, id, banned });
       // Before the removal: otherwise autopilot could add the server again in between.
       await ban(true);
       try {
@@ -73,17 +59,36 @@ export function operatorMethods(context: MethodContext) {
         await ban(false);
         throw error;
       }
-    }),
-    'server.promote': change('server.promote', async (id, { raftNode, fsm }) => {
-      if (!fsm.state.bannedServers.has(id)) return leaderTasksOf(context).autopilot.addVoter(id);
-      await raftNode.propose({ kind: 'server.ban', v: 1, id, banned: false });
-      throw new ExpectedError('BUSY', `${id} is allowed to rejoin; it becomes a voter after catching up`);
-    }),
-  };
-}
+      return {};
+    },
+  },
+  'server.promote': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async (which, { context, consensus }) => {
+      const id = serverOf(consensus, which, 'server.promote');
+      if (consensus.fsm.state.bannedServers.has(id)) {
+        await consensus.raftNode.propose({ kind: 'server.ban', v: 1, id, banned: false });
+        throw new ExpectedError('BUSY', `${id} is allowed to rejoin; it becomes a voter after catching up`);
+      }
+      await leaderTasksOf(context).autopilot.addVoter(id);
+      return {};
+    },
+  },
+  'leader.transfer': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async ({ to }, { context, consensus }) => {
+      await transferLeadership(consensus.raftNode, context.clock, to);
+      return {};
+    },
+  },
+});
 
 /** Finds a server by id or address; `server.promote` also finds removed ones. Throws NOT_FOUND with Consul's text. */
-function serverOf({ raftNode, fsm }: Consensus, { id, address }: Which, method: Change): ServerId {
+function serverOf({ raftNode, fsm }: Consensus, { id, address }: ParamsOf<Change>, method: Change): ServerId {
   const { voters, learners, addresses } = raftNode.status().membership;
   const all = [...voters, ...learners, ...(method === 'server.promote' ? fsm.state.bannedServers : [])];
   const found = all.find((each) => (id === '' ? addresses[each] === address : each === id));

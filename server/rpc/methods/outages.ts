@@ -1,59 +1,42 @@
 /** Outages of many hosts that last now, and absences of a host that agents observed in gossip and that may be missing in the event log. */
-import { z } from 'zod';
-import type { RpcCalls, RpcPeer } from '../../../proto/rpc.ts';
-import { leaderTasksOf, type MethodContext } from './context.ts';
-import { onLeader } from './on-leader.ts';
-import { validateParams } from './validate-params.ts';
+import { outageRpc } from '../../../proto/schema/rpc/outages.ts';
+import { defineMethods, leaderRead } from '../method.ts';
+import { leaderTasksOf } from './context.ts';
 
-type Report = RpcCalls['gossip.absences'];
+/** Maximum length of the evidence, because every server stores it in the event log. */
+const evidenceLengthMax = 64 * 1024;
 
-const ageMs = z.number().int().nonnegative();
-const reportParams = z.object({
-  absences: z
-    .array(
-      z.object({
-        node: z.string().min(1),
-        nodeId: z.string(),
-        state: z.enum(['failed', 'left']),
-        goneAgoMs: ageMs,
-        returnedAgoMs: ageMs,
-        evidence: z.json(),
-      }),
-    )
-    .max(100),
-});
-
-export function list(context: MethodContext) {
-  return onLeader(context, 'outage.list', 'read', z.object({}), async (_, { raftNode, fsm }) => {
-    await raftNode.readBarrier('default');
-    return { scopes: [...fsm.state.outages.keys()] };
-  });
-}
-
-export function report(
-  context: MethodContext,
-  params: Report['params'],
-  peer: RpcPeer,
-): Promise<Report['answer']> {
-  const { absences } = validateParams(reportParams, params);
-  const { clock } = context;
-  const receivedMs = clock.nowMs();
-  // The request may have waited for a leader.
-  const aged = () => {
-    const waitedMs = Math.round(clock.nowMs() - receivedMs);
-    return absences.map((absence) => ({
-      ...absence,
-      goneAgoMs: absence.goneAgoMs + waitedMs,
-      returnedAgoMs: absence.returnedAgoMs + waitedMs,
-    }));
-  };
-  return context.leader.run({
-    peer,
+export const outageMethods = defineMethods(outageRpc, {
+  'outage.list': {
+    access: 'anyone',
+    ...leaderRead,
+    handle: (_, { consensus }) => ({ scopes: [...consensus.fsm.state.outages.keys()] }),
+  },
+  'gossip.absences': {
+    access: 'agents',
+    runsOn: 'leader',
     idempotency: 'idempotent',
-    local: async () => {
-      await leaderTasksOf(context).absences.receive(aged(), peer.nodeId === context.id);
+    paramsForLeader: ({ absences }, waitedMs) => ({
+      absences: absences.map((absence) => ({
+        ...absence,
+        goneAgoMs: absence.goneAgoMs + waitedMs,
+        returnedAgoMs: absence.returnedAgoMs + waitedMs,
+      })),
+    }),
+    handle: async ({ absences }, { context, caller }) => {
+      await leaderTasksOf(context).absences.receive(absences, caller.kind === 'local');
       return {};
     },
-    remote: (leader, timeoutMs) => leader.call('gossip.absences', { absences: aged() }, { timeoutMs }),
-  });
-}
+  },
+  'gossip.evidence': {
+    access: 'agents',
+    handle: (report, { context, caller }) => {
+      if (JSON.stringify(report.evidence).length > evidenceLengthMax) return;
+      const leader = context.consensus()?.raftNode.softState.leader ?? null;
+      if (leader === context.id) context.leaderTasks()?.reconcile.receiveEvidence(report);
+      else if (leader !== null && caller.kind !== 'server') {
+        context.rpc(leader).send('gossip.evidence', report);
+      }
+    },
+  },
+});

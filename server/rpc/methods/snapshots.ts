@@ -4,17 +4,12 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { decode, encode } from '../../../proto/codec.ts';
 import { ExpectedError, errorCodes } from '../../../proto/errors.ts';
-import type { RpcPeer, RpcStreams } from '../../../proto/rpc.ts';
+import type { ParamsOf, RpcStreams } from '../../../proto/rpc.ts';
 import { aclPolicy, aclToken } from '../../../proto/schema/acl.ts';
 import { checkRow, nodeRow, serviceRow } from '../../../proto/schema/catalog.ts';
-import {
-  autopilotConfig,
-  type CommandBody,
-  cursorName,
-  restoreId,
-  someBytes,
-} from '../../../proto/schema/command.ts';
+import { autopilotConfig, type CommandBody, cursorName } from '../../../proto/schema/command.ts';
 import { silence } from '../../../proto/schema/notify/silence.ts';
+import { snapshotRpc } from '../../../proto/schema/rpc/snapshots.ts';
 import { snapshotBytes } from '../../../proto/store/snapshot-file.ts';
 import type { StoredResult } from '../../fsm/idempotency.ts';
 import { encodeState, stateFormat } from '../../fsm/snapshot.ts';
@@ -22,43 +17,37 @@ import type { NodeExit, StateRecord } from '../../fsm/state.ts';
 import { laneKinds } from '../../notify/incidents/lane.ts';
 import type { SavedIncident } from '../../notify/records.ts';
 import type { Acknowledgement } from '../../notify/suppression/acknowledgements.ts';
-import { consensusOf, type MethodContext } from './context.ts';
-import { leaderOf, onLeader } from './on-leader.ts';
-import { validateParams } from './validate-params.ts';
+import { defineMethods, type MethodRequest } from '../method.ts';
 
 type Save = RpcStreams['snapshot.save'];
 
-const saveParams = z.object({ stale: z.boolean() });
-
-const restoreParams = z.discriminatedUnion('step', [
-  z.object({ step: z.literal('begin'), id: restoreId }),
-  z.object({
-    step: z.literal('piece'),
-    id: restoreId,
-    number: z.number().int().positive(),
-    records: someBytes,
-  }),
-  z.object({ step: z.literal('finish'), id: restoreId, pieces: z.number().int().positive() }),
-]);
+export const snapshotMethods = defineMethods(snapshotRpc, {
+  'snapshot.save': {
+    access: 'acl:write',
+    runsOn: ({ stale }) => (stale ? 'any' : 'leader'),
+    readBarrier: 'consistent',
+    handle: (_, request, signal) => save(request, signal),
+  },
+  'snapshot.restore': {
+    access: 'acl:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async (params, { consensus }) => {
+      await consensus.raftNode.propose(commandOf(params));
+      return {};
+    },
+  },
+});
 
 /**
  * Sends the metadata, then the bytes. The state is encoded twice, because an archive begins with its size. Other work runs
- * between two pieces. Rejects with NO_LEADER unless `stale` is set.
+ * between two pieces.
  */
-export async function* save(
-  context: MethodContext,
-  raw: Save['params'],
-  peer: RpcPeer,
+async function* save(
+  { context, consensus }: MethodRequest,
   signal: AbortSignal,
 ): AsyncGenerator<Save['item'], void, undefined> {
-  const params = validateParams(saveParams, raw);
-  const consensus = consensusOf(context);
   const { raftNode, snapshotter } = consensus;
-  if (!params.stale && !raftNode.isLeader) {
-    yield* leaderOf(context, peer).stream('snapshot.save', params, { signal });
-    return;
-  }
-  if (!params.stale) await raftNode.readBarrier('consistent');
   const { header, view } = snapshotter.capture();
   const records = view.records.filter(([kind]) => !ofThisCluster.has(kind));
   const bytes = () => snapshotBytes(header, encodeState({ ...view, records }));
@@ -83,14 +72,7 @@ export async function* save(
   for await (const part of bytes()) yield { bytes: part };
 }
 
-export function restore(context: MethodContext) {
-  return onLeader(context, 'snapshot.restore', 'idempotent', restoreParams, async (params, { raftNode }) => {
-    await raftNode.propose(commandOf(params));
-    return {};
-  });
-}
-
-function commandOf(params: z.output<typeof restoreParams>): CommandBody {
+function commandOf(params: ParamsOf<'snapshot.restore'>): CommandBody {
   const { id } = params;
   switch (params.step) {
     case 'begin':

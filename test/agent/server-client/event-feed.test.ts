@@ -7,7 +7,16 @@ import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { eventAt, FakeServers } from '../fake-servers.ts';
 
-const filter = { kinds: [], nodes: [], services: [], checks: [], statuses: [], tags: [], expression: '' };
+const filter = {
+  kinds: [],
+  nodes: [],
+  services: [],
+  checks: [],
+  statuses: [],
+  tags: [],
+  labels: [],
+  expression: '',
+};
 
 function setUp() {
   const clock = new VirtualClock();

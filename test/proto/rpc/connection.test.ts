@@ -19,6 +19,7 @@ const all: EventFilter = {
   checks: [],
   statuses: [],
   tags: [],
+  labels: [],
   expression: '',
 };
 const fromStart = { after: 0, logId: '', filter: all };

@@ -1,13 +1,10 @@
 import { beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Rpc, RpcPeer } from '../../../proto/rpc.ts';
+import type { Rpc } from '../../../proto/rpc.ts';
 import type { Consensus } from '../../../server/consensus/consensus.ts';
 import { ForwardToLeader, type LeaderRequest } from '../../../server/consensus/forward-to-leader.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { until } from '../cluster.ts';
-
-const agent: RpcPeer = { nodeId: 'a', node: 'web-1', kind: 'agent', clusterId: '' };
-const server: RpcPeer = { nodeId: 's2', node: 's2', kind: 'server', clusterId: '' };
 
 let clock: VirtualClock;
 let leader: string | null;
@@ -44,7 +41,7 @@ function attempt(where: string): Promise<string> {
 
 function run(fields: Partial<LeaderRequest<string>> = {}): Promise<string> {
   const work = {
-    peer: agent,
+    wasForwarded: false,
     idempotency: 'notIdempotent' as const,
     local: () => attempt('local'),
     remote: () => attempt('remote'),
@@ -65,7 +62,10 @@ test('a request runs locally on the leader, and is sent to the leader by other s
 
 test('a forwarded request is not forwarded again', async () => {
   leader = 's3';
-  await expect(run({ peer: server })).rejects.toMatchObject({ code: 'NOT_LEADER', data: { leader: 's3' } });
+  await expect(run({ wasForwarded: true })).rejects.toMatchObject({
+    code: 'NOT_LEADER',
+    data: { leader: 's3' },
+  });
   expect(attempts).toEqual([]);
   expect(clock.nowMs()).toBeLessThan(100);
 });

@@ -19,7 +19,16 @@ async function write(cluster: TestCluster, server: TestServer, count: number): P
 /** Subscribes at this server from the first event on and adds the received offsets. */
 function listen(server: TestServer, offsets: number[]): AbortController {
   const abort = new AbortController();
-  const filter = { kinds: [], nodes: [], services: [], checks: [], statuses: [], tags: [], expression: '' };
+  const filter = {
+    kinds: [],
+    nodes: [],
+    services: [],
+    checks: [],
+    statuses: [],
+    tags: [],
+    labels: [],
+    expression: '',
+  };
   void (async () => {
     const params = { after: 0, logId: '', filter };
     for await (const record of server.rpc.stream('events.read', params, { signal: abort.signal })) {

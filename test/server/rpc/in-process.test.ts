@@ -6,7 +6,16 @@ import { statusOf } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
 const self = { nodeId: 'id-1', node: 'one', kind: 'server', clusterId: 'c1' } as const;
-const filter = { kinds: [], nodes: [], services: [], checks: [], statuses: [], tags: [], expression: '' };
+const filter = {
+  kinds: [],
+  nodes: [],
+  services: [],
+  checks: [],
+  statuses: [],
+  tags: [],
+  labels: [],
+  expression: '',
+};
 
 function local(handlers: unknown, clock = new VirtualClock()) {
   return localRpc(handlers as RpcHandlers, self, clock);

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { Rpc, RpcCalls, RpcPeer } from '../../../../proto/rpc.ts';
-import { askAgent } from '../../../../server/rpc/methods/agents.ts';
+import { makeHandlers } from '../../../../server/rpc/dispatch.ts';
 import type { MethodContext } from '../../../../server/rpc/methods/context.ts';
+import { VirtualClock } from '../../../sim/machine/clock.ts';
 
 const caller: RpcPeer = { nodeId: 'id-x', node: 'x', kind: 'agent', clusterId: '' };
 const passedOn: RpcPeer = { nodeId: 's2', node: 's2', kind: 'server', clusterId: '' };
@@ -27,6 +28,8 @@ function context(holder: string, serverIds: readonly string[] = ['s1', 's2', 's3
   };
   const made = {
     id: 's1',
+    tokens: null,
+    clock: new VirtualClock(),
     consensus: () => ({ fsm }),
     otherServers: () => ['s2', 's3'],
     agents: (nodeId: string) => (holder === 's1' && nodeId === 'id-web-1' ? [answering('agent', true)] : []),
@@ -37,33 +40,37 @@ function context(holder: string, serverIds: readonly string[] = ['s1', 's2', 's3
 
 test('the server with the connection asks the agent', async () => {
   const { made, asked } = context('s1');
-  expect(await askAgent(made, 'agent.output', question, caller)).toEqual(answer);
+  expect(await makeHandlers(made).calls['agent.output'](question, caller)).toEqual(answer);
   expect(asked).toEqual(['agent']);
 });
 
 test('a server without the connection asks the others once', async () => {
   const { made, asked } = context('s3');
-  expect(await askAgent(made, 'agent.output', question, caller)).toEqual(answer);
+  expect(await makeHandlers(made).calls['agent.output'](question, caller)).toEqual(answer);
   expect(asked).toEqual(['s2', 's3']);
-  await expect(askAgent(made, 'agent.output', question, passedOn)).rejects.toMatchObject({
+  await expect(makeHandlers(made).calls['agent.output'](question, passedOn)).rejects.toMatchObject({
     code: 'NOT_FOUND',
   });
 });
 
 test('the agent of a server is asked only there', async () => {
   const { made, asked } = context('id-web-1', ['s1', 's2', 'id-web-1']);
-  expect(await askAgent(made, 'agent.output', question, caller)).toEqual(answer);
+  expect(await makeHandlers(made).calls['agent.output'](question, caller)).toEqual(answer);
   expect(asked).toEqual(['id-web-1']);
 });
 
 test('an agent without a connection is not found', async () => {
   const { made } = context('nobody');
   const missing = { code: 'NOT_FOUND', message: 'no server has a connection to the agent of web-1' };
-  await expect(askAgent(made, 'agent.output', question, caller)).rejects.toMatchObject(missing);
-  await expect(askAgent(made, 'agent.output', { node: 'nope', checks: [] }, caller)).rejects.toMatchObject({
+  await expect(makeHandlers(made).calls['agent.output'](question, caller)).rejects.toMatchObject(missing);
+  await expect(
+    makeHandlers(made).calls['agent.output']({ node: 'nope', checks: [] }, caller),
+  ).rejects.toMatchObject({
     code: 'NOT_FOUND',
   });
-  await expect(askAgent(made, 'agent.output', { node: '', checks: [] }, caller)).rejects.toMatchObject({
+  await expect(
+    makeHandlers(made).calls['agent.output']({ node: '', checks: [] }, caller),
+  ).rejects.toMatchObject({
     code: 'BAD_REQUEST',
   });
 });

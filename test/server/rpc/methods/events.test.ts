@@ -3,7 +3,16 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import type { RpcStreams } from '../../../../proto/rpc.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
 
-const filter = { kinds: [], nodes: [], services: [], checks: [], statuses: [], tags: [], expression: '' };
+const filter = {
+  kinds: [],
+  nodes: [],
+  services: [],
+  checks: [],
+  statuses: [],
+  tags: [],
+  labels: [],
+  expression: '',
+};
 
 class Listener {
   readonly offsets: number[] = [];

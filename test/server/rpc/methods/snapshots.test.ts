@@ -162,7 +162,16 @@ test('invalid pieces are rejected before they enter the Raft log', async () => {
   });
 });
 
-const everything = { kinds: [], nodes: [], services: [], checks: [], statuses: [], tags: [], expression: '' };
+const everything = {
+  kinds: [],
+  nodes: [],
+  services: [],
+  checks: [],
+  statuses: [],
+  tags: [],
+  labels: [],
+  expression: '',
+};
 
 function restoreAt(server: TestServer, params: Parameters<TestServer['rpc']['call']>[1] & { step: string }) {
   return server.rpc.call('snapshot.restore', params as never);

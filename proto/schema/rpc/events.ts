@@ -1,0 +1,104 @@
+/** Subscriptions to the event log, and histories. */
+import { z } from 'zod';
+import { cursorName } from '../command.ts';
+import type { StreamRecord } from '../event.ts';
+import { call, stream } from './wire.ts';
+
+const names = z.array(z.string().max(1_000)).max(1_000).readonly();
+const eventFilter = z.object({
+  kinds: names,
+  nodes: names,
+  services: names,
+  checks: names,
+  statuses: names,
+  tags: names,
+  /** `NAME=VALUE`. */
+  labels: names,
+  /** Expression in Consul's filter language. */
+  expression: z.string(),
+});
+/** Selects events. Empty lists and '' select all. */
+export type EventFilter = Readonly<z.infer<typeof eventFilter>>;
+
+const readParams = z.object({
+  /** Null: from now. Items are stream records in order; a server that is behind waits. */
+  after: z.int().nonnegative().nullable(),
+  logId: z.string().max(128),
+  filter: eventFilter,
+  /**
+   * Name of a cursor. With `after` null the stream starts after its acknowledged offset; a new cursor starts now. One subscriber at a
+   * time reads with a cursor: a second one waits until the first has disconnected or has not read anything for 10 s.
+   */
+  cursor: cursorName.optional(),
+  /** Only events that the token of the call may read. */
+  checksToken: z.boolean().optional(),
+  /** The subscriber acknowledges events. If it has not acknowledged what it got for 10 s, the next one may read. */
+  confirms: z.boolean().optional(),
+});
+
+const historyQuery = z.object({
+  node: z.string().min(1),
+  check: z.string(),
+  /** Unix milliseconds. The event log may start later. */
+  sinceMs: z.number().nonnegative(),
+});
+/** Query for the history of a check, or of the node if `check` is ''. */
+export type HistoryQuery = Readonly<z.infer<typeof historyQuery>>;
+
+/** A period with one status or state. The latest one has no end. */
+export interface HistorySpan {
+  readonly status: string;
+  readonly fromMs: number;
+  readonly toMs: number | null;
+  /** Offset of the event that started it; 0 if unknown. */
+  readonly offset: number;
+  /** Output of that event; '' in the older periods of a long response. */
+  readonly output: string;
+}
+
+/**
+ * A period without a leader, in Unix milliseconds. After a restart of all servers its start may be too early.
+ */
+export interface LeaderLossTime {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Availability of a service: `passing` if all its instances are healthy, `degraded` if some are, `critical` if none is, '' if unknown. */
+export interface ServiceHistoryAnswer {
+  /** The current availability, or `maintenance`. */
+  readonly status: string;
+  /** Oldest first. Each span ends where the next one begins. */
+  readonly spans: ReadonlyArray<Pick<HistorySpan, 'status' | 'fromMs'>>;
+  readonly untilMs: number;
+}
+
+export interface HistoryAnswer {
+  /** Oldest first. */
+  readonly spans: readonly HistorySpan[];
+  /** Number of changes since `sinceMs`, including those whose periods were omitted. */
+  readonly changes: number;
+  /** Healthy time and known time, until `untilMs`. */
+  readonly upMs: number;
+  readonly knownMs: number;
+  readonly untilMs: number;
+  /** Start of the current status, even if before `sinceMs`; null if unknown. */
+  readonly statusSinceMs: number | null;
+  /** The log starts after `sinceMs`, or there were too many changes and the oldest were omitted. */
+  readonly truncated: boolean;
+  /**
+   * For a node: periods without a leader, oldest first. A failure in such a period is recorded only if an
+   * agent that detected it is still running afterwards.
+   */
+  readonly leaderless: readonly LeaderLossTime[];
+  readonly offset: number;
+  readonly logId: string;
+}
+
+export const eventRpc = {
+  'events.read': stream(readParams).yields<StreamRecord>(),
+  'events.history': call(historyQuery).returns<HistoryAnswer>(),
+  'events.serviceHistory': call(
+    z.object({ name: z.string().min(1), sinceMs: z.number().nonnegative() }),
+  ).returns<ServiceHistoryAnswer>(),
+};

@@ -1,0 +1,27 @@
+/** Declares RPC methods. Parameters have a schema, because servers validate them; results have only a type. */
+import { z } from 'zod';
+
+export interface WireMethod<Kind = 'calls' | 'messages' | 'streams', Params = unknown, Result = unknown> {
+  readonly kind: Kind;
+  readonly params: z.ZodType<Params>;
+  /** Never set: it carries the type of the answer, or of the items of a stream. */
+  readonly result?: Result;
+}
+
+export type Nothing = Record<string, never>;
+export const noParams = z.object({});
+
+/** A method with one response. */
+export function call<Params>(params: z.ZodType<Params>) {
+  return { returns: <Answer>(): WireMethod<'calls', Params, Answer> => ({ kind: 'calls', params }) };
+}
+
+/** A method without a response. */
+export function message<Params>(params: z.ZodType<Params>): WireMethod<'messages', Params, never> {
+  return { kind: 'messages', params };
+}
+
+/** A method with many items. Either side can end the stream. */
+export function stream<Params>(params: z.ZodType<Params>) {
+  return { yields: <Item>(): WireMethod<'streams', Params, Item> => ({ kind: 'streams', params }) };
+}

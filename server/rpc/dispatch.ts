@@ -1,0 +1,165 @@
+/** Runs every RPC method in the same order: validate, authorize, forward to the leader, wait for the read barrier, handle. */
+import type { z } from 'zod';
+import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { sleep } from '../../proto/notifier.ts';
+import type { CallMethod, RpcHandlers, RpcPeer, StreamMethod } from '../../proto/rpc.ts';
+import { type Caller, callerOf } from './caller.ts';
+import { type Method, MethodRequest, type PerRequest } from './method.ts';
+import { type MethodContext, untilStopped } from './methods/context.ts';
+import { methods } from './methods/index.ts';
+
+type Named<Kind = Method['kind']> = Extract<Method, { kind: Kind }> & { readonly name: string };
+
+/** How long a follower waits for a token that the leader already has, and how often it looks. */
+const replicationMsMax = 2_000;
+const replicationPollMs = 20;
+
+export function makeHandlers(context: MethodContext): RpcHandlers {
+  const runners = { calls: runCall, messages: runMessage, streams: runStream };
+  const handlers: Record<Method['kind'], Record<string, unknown>> = { calls: {}, messages: {}, streams: {} };
+  for (const [name, method] of Object.entries(methods)) {
+    const named = { ...method, name } as never;
+    handlers[method.kind][name] = (raw: unknown, peer: RpcPeer, signal: AbortSignal) =>
+      runners[method.kind](context, named, raw, peer, signal);
+  }
+  return handlers as RpcHandlers;
+}
+
+async function runCall(
+  context: MethodContext,
+  method: Named<'calls'>,
+  raw: unknown,
+  peer: RpcPeer,
+): Promise<unknown> {
+  const { clock } = context;
+  const receivedMs = clock.nowMs();
+  const params = validate(method.params, raw);
+  const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
+  const request = new MethodRequest(context, caller);
+  authorize(method, params, request);
+  if (evaluate(method.runsOn, params, request) === 'any') return method.handle(params, request);
+  const paramsNow = () => method.paramsForLeader?.(params, Math.round(clock.nowMs() - receivedMs)) ?? params;
+  return context.leader.run({
+    wasForwarded: caller.kind === 'server',
+    idempotency: evaluate(method.idempotency, params, request),
+    local: async ({ raftNode }) => {
+      if (method.readBarrier) await raftNode.readBarrier(evaluate(method.readBarrier, params, request));
+      return method.handle(paramsNow(), request);
+    },
+    remote: (leader, timeoutMs) =>
+      leader.call(method.name as CallMethod, paramsNow() as never, { timeoutMs, ...caller.credentials }),
+  });
+}
+
+function runMessage(context: MethodContext, method: Named<'messages'>, raw: unknown, peer: RpcPeer): void {
+  try {
+    const params = validate(method.params, raw);
+    const request = new MethodRequest(context, callerOf(context, peer));
+    authorize(method, params, request);
+    method.handle(params, request);
+  } catch (error) {
+    // There is no response that could tell the caller.
+    if (!isExpected(error)) throw error;
+  }
+}
+
+async function* runStream(
+  context: MethodContext,
+  method: Named<'streams'>,
+  raw: unknown,
+  peer: RpcPeer,
+  signal: AbortSignal,
+): AsyncGenerator<unknown, void, undefined> {
+  const params = validate(method.params, raw);
+  const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
+  const request = new MethodRequest(context, caller);
+  authorize(method, params, request);
+  for await (const item of await openStream(method, params, request, signal)) {
+    // The token may have been deleted or changed since the stream began.
+    if (caller.credentials.token !== undefined) authorize(method, params, request);
+    yield item;
+  }
+}
+
+/** A stream does not wait for a leader, and is forwarded only once. */
+async function openStream(
+  method: Named<'streams'>,
+  params: unknown,
+  request: MethodRequest,
+  signal: AbortSignal,
+): Promise<AsyncIterable<unknown>> {
+  if (evaluate(method.runsOn, params, request) === 'any') return method.handle(params, request, signal);
+  const { context, caller } = request;
+  const { raftNode } = request.consensus;
+  if (raftNode.isLeader) {
+    if (method.readBarrier) await raftNode.readBarrier(evaluate(method.readBarrier, params, request));
+    return method.handle(params, request, signal);
+  }
+  const { leader } = raftNode.softState;
+  if (leader === null || caller.kind === 'server') throw new ExpectedError('NO_LEADER');
+  return untilStopped(context, signal, (ended) => {
+    const options = { signal: ended.signal, ...caller.credentials };
+    return context.rpc(leader).stream(method.name as StreamMethod, params as never, options);
+  });
+}
+
+/** Returns the value without unknown keys. Throws BAD_REQUEST with the first errors, in one line. */
+function validate(schema: z.ZodType, value: unknown): unknown {
+  const parsed = schema.safeParse(value);
+  if (parsed.success) return parsed.data;
+  const errors = parsed.error.issues
+    .slice(0, 5)
+    .map(({ path, message }) => `${path.join('.') || 'request'}: ${message}`);
+  throw new ExpectedError('BAD_REQUEST', errors.join('; ').slice(0, 1_000));
+}
+
+/** Throws PERMISSION_DENIED or TOKEN_UNKNOWN. */
+function authorize({ name, access: rule }: Named, params: unknown, request: MethodRequest): void {
+  const { caller } = request;
+  if (rule === 'anyone') return;
+  if (rule === 'servers') {
+    const isServer = caller.kind === 'server' || caller.kind === 'local';
+    if (isServer && caller.credentials.token === undefined) return;
+    throw new ExpectedError('PERMISSION_DENIED', `Permission denied: only servers may call ${name}`);
+  }
+  const access = caller.access();
+  if (rule === 'agents') {
+    if (caller.kind !== 'unknown') return;
+    const text = `Permission denied: ${name} needs a token with 'node:write' on the node of the agent`;
+    throw new ExpectedError('PERMISSION_DENIED', text);
+  }
+  if (typeof rule === 'function') rule(params, request);
+  else if (rule !== 'filtered') access.require(rule);
+}
+
+/** Null if the method needs the caller's token, and this server does not have it. */
+function knownCaller(context: MethodContext, { access }: Method, peer: RpcPeer): Caller | null {
+  const caller = callerOf(context, peer);
+  try {
+    if (access !== 'anyone' && access !== 'servers') caller.access();
+    return caller;
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return null;
+  }
+}
+
+/** The token may be new, or this server may be behind. Rejects with TOKEN_UNKNOWN only if the leader does not have it either. */
+async function waitForToken(context: MethodContext, method: Method, peer: RpcPeer): Promise<Caller> {
+  const resolve = { ...methods['acl.resolve'], name: 'acl.resolve' } as Named<'calls'>;
+  await runCall(context, resolve, { secret: peer.token ?? '' }, peer);
+  for (let waitedMs = 0; waitedMs < replicationMsMax; waitedMs += replicationPollMs) {
+    const caller = knownCaller(context, method, peer);
+    if (caller !== null) return caller;
+    await sleep(context.clock, replicationPollMs, context.stopping);
+  }
+  throw new ExpectedError('NO_LEADER', 'this server is too far behind the leader to know the token');
+}
+
+function evaluate<Value extends string>(
+  value: PerRequest<unknown, Value>,
+  params: unknown,
+  request: MethodRequest,
+): Value {
+  return typeof value === 'function' ? value(params, request) : value;
+}
