@@ -9,7 +9,6 @@ export async function isOutage(rpc: Rpc): Promise<boolean> {
     return scopes.length > 0;
   } catch (error) {
     if (!isExpected(error)) throw error;
-    // Servers of an earlier version do not detect outages.
-    return error.code !== 'PROTOCOL';
+    return true;
   }
 }

@@ -16,7 +16,7 @@ import { readJson, writeJsonAtomically } from './atomic-file.ts';
 import { diskErrorAdvice, writeError } from './disk-errors.ts';
 
 /** Increased when older versions can no longer read the directory. */
-export const layoutFormat = 1;
+export const layoutFormat = 2;
 
 /** Unknown keys, which a newer version may have added, are preserved. */
 export interface Meta {
@@ -158,12 +158,11 @@ async function readMeta(disk: Disk, folder: string): Promise<Meta | undefined> {
   if (!isRecord(raw)) throw unreadableMeta(path, 'it holds no JSON object');
   const { format } = raw;
   if (typeof format === 'number' && format !== layoutFormat) {
-    const text = `${folder} has format ${format} and this program knows ${layoutFormat}: start the newer version again`;
-    throw new ExpectedError('DISK_FOREIGN', text);
-  }
-  // Only servers of early development versions wrote this key. Their Raft commands and snapshots differ, with the same format number.
-  if ('seed' in raw) {
-    const text = `${folder} was written by an early development version, whose Raft log this version cannot read: start that version again, or start a new cluster with empty data directories. Nothing was changed.`;
+    const advice =
+      format > layoutFormat
+        ? 'start the newer version again'
+        : 'an early development version wrote it. Start that version again, or start a new cluster with empty data directories';
+    const text = `${folder} has format ${format} and this program knows ${layoutFormat}: ${advice}. Nothing was changed.`;
     throw new ExpectedError('DISK_FOREIGN', text);
   }
   const wrong = wrongKeyOf(raw);

@@ -21,6 +21,10 @@ export class Indexes {
   #changed = new Set<string>();
   #allChanged = false;
 
+  get floor(): number {
+    return this.#floor;
+  }
+
   /** Index of the last change of a topic. */
   of(topic: string): number {
     return this.#indexes.get(topic) ?? this.#floor;

@@ -8,7 +8,7 @@
 import { encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Entry, ServerId } from '../../proto/raft.ts';
-import type { Command } from '../../proto/schema/command.ts';
+import type { Command } from '../fsm/command.ts';
 import type { CommandResult } from '../fsm/outcome.ts';
 
 /** Commands that are queued or not yet applied. Beyond it, new ones are rejected with BUSY. */

@@ -8,15 +8,14 @@ import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Entry, RaftMessage, ServerId } from '../../proto/raft.ts';
 import type { IdempotencyKey } from '../../proto/rpc.ts';
-import type { CommandBody } from '../../proto/schema/command.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { IndexNotifier } from '../catalog/index-notifier.ts';
 import type { EventLog } from '../events/event-log.ts';
-import { levelOf, upgradeCommand } from '../fsm/command-level.ts';
+import type { CommandBody, CommandResultOf } from '../fsm/command.ts';
+import { levelOf } from '../fsm/command.ts';
 import { ElapsedTime } from '../fsm/elapsed-time.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
-import type { CommandResult } from '../fsm/outcome.ts';
-import { RecurringSilences } from '../notify/suppression/silences.ts';
+import { RecurringSilences } from '../fsm/silence-match.ts';
 import type { MembershipTarget, Raft } from '../raft/raft.ts';
 import type { RaftStatus, Ready, SoftState, Write } from '../raft/ready.ts';
 import type { RaftLogStore } from '../storage/raft-log-store.ts';
@@ -183,20 +182,19 @@ export class RaftNode {
    * NOT_LEADER, BUSY (queue full, or a server is too old for the command), TOO_LARGE, CANNOT_WRITE (not written) or
    * OUTCOME_UNKNOWN.
    */
-  propose(
-    body: CommandBody,
+  propose<Body extends CommandBody>(
+    body: Body,
     idempotencyKey: IdempotencyKey | null = null,
     bytesMax?: number,
-  ): Promise<CommandResult> {
+  ): Promise<CommandResultOf<Body['kind']>> {
     if (this.#halted !== null) return Promise.reject(this.#halted);
     if (!this.isLeader) return Promise.reject(this.#notLeader());
     const { level, silences } = this.#ports.fsm.state;
-    if (body.kind !== 'level.raise' && levelOf(body.kind) > level)
-      return Promise.reject(tooNew(body.kind, level));
+    if (levelOf(body.kind) > level) return Promise.reject(tooNew(body.kind, level));
     const timeMs = this.#ports.clock.wallMs();
     const recurringSilences = this.#recurringSilences.at(silences, timeMs);
     const command = {
-      body: upgradeCommand(body, level),
+      body,
       idempotencyKey,
       timeMs,
       elapsedMs: this.#elapsed.ms,
@@ -208,7 +206,7 @@ export class RaftNode {
     const isLargeBatch = this.#proposals.queued >= this.#limits.earlyBatch;
     if (isLargeBatch && this.#writes.count < pendingWritesMax) this.#input(() => this.#appendAll());
     else this.#appendSoon();
-    return outcome;
+    return outcome as Promise<CommandResultOf<Body['kind']>>;
   }
 
   /**

@@ -19,7 +19,7 @@ import type { Disk } from '../../proto/host.ts';
 import type { Entry, HardState, ServerId } from '../../proto/raft.ts';
 import type { ClusterIdentity } from '../../proto/rpc.ts';
 import { EventLog } from '../events/event-log.ts';
-import { encodeCommand } from '../fsm/commands/index.ts';
+import { encodeCommand } from '../fsm/command.ts';
 import { Fsm } from '../fsm/fsm.ts';
 import type { ServerFolder } from '../host.ts';
 import { encodeMembership } from '../raft/membership.ts';

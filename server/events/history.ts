@@ -3,8 +3,8 @@ import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { HistoryAnswer, HistoryQuery, HistorySpan, ServiceHistoryAnswer } from '../../proto/rpc.ts';
 import type { Catalog } from '../catalog/catalog.ts';
+import { type HourMark, hourMs } from '../fsm/core-state.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';
-import { type HourMark, hourMs } from '../fsm/state.ts';
 import { availabilityNow, availabilityOverTime, instancesOf } from './availability.ts';
 import { HistoryIndex, type HistorySource, type Timeline } from './history-index.ts';
 

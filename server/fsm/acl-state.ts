@@ -68,12 +68,13 @@ export function removeToken(state: AclState, token: AclToken): void {
   state.accessors.delete(token.secretHash);
 }
 
-/** The rows that a command has written, for snapshots. */
-export function writtenRows({ tokens, policies }: AclState): { tokens: AclToken[]; policies: AclPolicy[] } {
-  return {
-    tokens: [...tokens.values()].filter((token) => token !== anonymousToken).sort(byAccessor),
-    policies: [...policies.values()].filter((policy) => policy !== managementPolicy).sort(byId),
-  };
+/** The tokens that a command has written, for snapshots. */
+export function writtenTokens({ tokens }: AclState): AclToken[] {
+  return [...tokens.values()].filter((token) => token !== anonymousToken).sort(byAccessor);
+}
+
+export function writtenPolicies({ policies }: AclState): AclPolicy[] {
+  return [...policies.values()].filter((policy) => policy !== managementPolicy).sort(byId);
 }
 
 const byAccessor = (a: AclToken, b: AclToken) => (a.accessorId < b.accessorId ? -1 : 1);

@@ -3,19 +3,17 @@
  * state only through this class and never read a clock.
  */
 import { assert } from '../../proto/assert.ts';
-import type { CommandBody, CommandKind } from '../../proto/schema/command.ts';
 import type { EventDraft, HealthEvent } from '../../proto/schema/event.ts';
 import { draftEvent } from '../../proto/schema/event-draft.ts';
-import { commandLevels } from '../../proto/version.ts';
-import { markOf } from '../notify/suppression/suppression.ts';
+import type { CoreState, StateRecord } from './core-state.ts';
 import type { Gap } from './offset-gaps.ts';
-import type { State } from './state.ts';
 
-/** The body of one kind of command. */
-export type Body<K extends CommandKind> = Extract<CommandBody, { kind: K }>;
+/** Returns `Suppressed` of a new event, or null. */
+type MarkOf = (event: HealthEvent) => string | null;
 
-export class Change {
-  readonly state: State;
+/** `Used`: the fields of the tables that the command uses, besides the catalog. */
+export class Change<Used = unknown> {
+  readonly state: CoreState & Used;
   /** Raft index of the command; becomes the `modifyIndex` of changed rows. */
   readonly index: number;
   /** Wall clock of the leader in Unix milliseconds. */
@@ -25,17 +23,19 @@ export class Change {
   trimmedTo: number | null = null;
   /** Set by a restore: the offsets that it skipped. */
   gap: Gap | null = null;
-  readonly #recurringSilences: readonly string[];
+  /** Set by the last command of a restore: the records to merge into all tables. */
+  restored: readonly StateRecord[] | null = null;
+  readonly #markOf: MarkOf;
   #time: string | null = null;
 
-  constructor(state: State, index: number, timeMs: number, recurringSilences: readonly string[] = []) {
-    this.#recurringSilences = recurringSilences;
+  constructor(state: CoreState & Used, index: number, timeMs: number, markOf: MarkOf = () => null) {
+    this.#markOf = markOf;
     this.state = state;
     this.index = index;
     this.timeMs = timeMs;
   }
 
-  get catalog(): State['catalog'] {
+  get catalog(): CoreState['catalog'] {
     return this.state.catalog;
   }
 
@@ -64,19 +64,13 @@ export class Change {
     return events.last;
   }
 
-  /** Earlier versions write no marks, so all servers have to support them. */
-  #markOf(event: HealthEvent): string | null {
-    const { state, timeMs } = this;
-    if (state.level < marksLevel || !isFailure(event)) return null;
-    return markOf(state, event, timeMs, this.#recurringSilences);
+  /** Raises the index of a table. A command calls it only for tables other than its own. */
+  markChanged(table: string): void {
+    this.catalog.indexes.change(tableTopic(table), this.index);
   }
 }
 
-function isFailure({ Kind, To }: HealthEvent): boolean {
-  return Kind === 'node.failed' || (Kind.startsWith('check.') && failing.has(To));
+/** The topic in `Indexes` for which a blocking query of a whole table waits. */
+export function tableTopic(table: string): string {
+  return `table ${table}`;
 }
-
-/** That of the first silences. */
-const marksLevel = commandLevels.needed['silence.put'];
-
-const failing: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);

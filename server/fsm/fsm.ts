@@ -7,13 +7,17 @@ import { decode } from '../../proto/codec.ts';
 import type { Entry, Membership } from '../../proto/raft.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { Change } from './change.ts';
-import { applyBody, decodeCommand } from './commands/index.ts';
-import { forgetIdleRestore } from './commands/restore.ts';
+import { applyBody, decodeCommand } from './command.ts';
 import { applyMembership } from './commands/servers.ts';
+import { hourMs } from './core-state.ts';
 import type { Gap } from './offset-gaps.ts';
-import type { ApplyResult, CommandResult } from './outcome.ts';
+import { type CommandResult, reject } from './outcome.ts';
+import { markOf } from './planned-suppression.ts';
+import { restoreSnapshot } from './restore-snapshot.ts';
+import { stateOf } from './snapshot.ts';
 import type { State } from './state.ts';
-import { emptyState, hourMs } from './state.ts';
+import { emptyState, tables } from './state.ts';
+import { forgetIdleRestore } from './tables/restore.ts';
 
 /** Result of applying one entry. */
 export interface Applied {
@@ -73,6 +77,8 @@ export class Fsm {
       case 'membership': {
         const change = new Change(this.#state, entry.index, this.#state.events.timeMs);
         applyMembership(change, decode(entry.data) as Membership);
+        change.markChanged('catalog');
+        passEventsToTables(change);
         return { ...nothing, events: change.events };
       }
       case 'command':
@@ -82,23 +88,34 @@ export class Fsm {
 
   #applyCommand(entry: Entry): Applied {
     const state = this.#state;
-    const { timeMs, idempotencyKey, body, recurringSilences, ...command } = decodeCommand(
-      entry.data,
-      entry.index,
-    );
+    const {
+      timeMs,
+      idempotencyKey,
+      body,
+      recurringSilences = [],
+      ...command
+    } = decodeCommand(entry.data, entry.index);
     const elapsedMs = Math.max(state.elapsedMs, command.elapsedMs);
     state.elapsedMs = elapsedMs;
     state.events.timeMs = timeMs;
     forgetIdleRestore(state);
     const before =
       idempotencyKey === null ? undefined : state.idempotencyKeys.find(idempotencyKey, elapsedMs);
-    if (before !== undefined) return { ...nothing, result: before };
-    const change = new Change(state, entry.index, timeMs, recurringSilences);
-    const result = resultOf(applyBody(change, body), entry.index, state.events.last);
-    if (idempotencyKey !== null) state.idempotencyKeys.add({ idempotencyKey, elapsedMs, result: result });
+    if (before !== undefined) return { ...nothing, result: repeatedResult(before, body.kind) };
+    const change = new Change(state, entry.index, timeMs, (event) =>
+      markOf(state, event, timeMs, recurringSilences),
+    );
+    const fields = applyBody(change, body);
+    if (change.restored !== null) restoreSnapshot(change, stateOf(change.restored));
+    passEventsToTables(change);
+    const result = { kind: body.kind, index: entry.index, offset: state.events.last, error: null, ...fields };
+    if (idempotencyKey !== null) {
+      state.idempotencyKeys.add({ idempotencyKey, elapsedMs, result });
+      change.markChanged('idempotencyKeys');
+    }
     markHour(state, change.events[0]);
     const { events, trimmedTo, gap } = change;
-    return { result, events, trimmedTo: trimmedTo, gap };
+    return { result, events, trimmedTo, gap };
   }
 }
 
@@ -109,6 +126,16 @@ function markHour({ events, elapsedMs }: State, event: HealthEvent | undefined):
   events.hours = [...events.hours, { offset: event.Offset, elapsedMs }];
 }
 
-function resultOf(effect: ApplyResult, index: number, offset: number): CommandResult {
-  return { index, offset, error: null, revision: 0, repairs: 0, ...effect };
+function passEventsToTables(change: Change<State>): void {
+  // The list can grow while it is read.
+  for (const event of change.events) {
+    for (const table of tables) if (table.onEvent?.(change, event)) change.markChanged(table.name);
+  }
+}
+
+/** A command of another kind is no retry, and its proposer expects other fields. */
+function repeatedResult(first: CommandResult, kind: string): CommandResult {
+  if (first.kind === kind) return first;
+  const message = `this Idempotency-Key was used for ${first.kind}: use a new key for each write`;
+  return { ...first, ...reject('BAD_REQUEST', message) };
 }

@@ -6,21 +6,23 @@ export interface CommandError {
   readonly message: string;
 }
 
+/** The fields that all results have; see `CommandResultOf` for those of one kind. */
 export interface CommandResult {
+  /** Kind of the command. */
+  readonly kind: string;
   /** Index of the entry in the Raft log. */
   readonly index: number;
   /** Offset of the last event after the command. */
   readonly offset: number;
   /** Why the command was rejected; null when it was applied. */
   readonly error: CommandError | null;
-  /** `journal` and `sync`: last revision of this journal in the catalog, otherwise 0. */
-  readonly revision: number;
-  /** `sync`: number of corrected rows, otherwise 0. */
-  readonly repairs: number;
 }
 
-/** The part of the result that a command determines itself. */
-export type ApplyResult = Partial<Pick<CommandResult, 'error' | 'revision' | 'repairs'>>;
+/** What a command returns: its own fields of the result, or why it was rejected. */
+export type ApplyResult<Fields = object> = Fields | { error: CommandError };
+
+/** Returned by a command without effect, so that the index of its table stays. */
+export const unchanged: object = Object.freeze({});
 
 export function reject(code: ErrorCode, message: string): { error: CommandError } {
   return { error: { code, message } };

@@ -13,7 +13,7 @@ import type { AutopilotConfig } from '../../proto/schema/command.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import type { KnownServer } from '../fsm/state.ts';
+import type { KnownServer } from '../fsm/core-state.ts';
 import { type GossipMember, type GossipView, memberWithId } from '../gossip-view.ts';
 import type { MembershipTarget } from '../raft/raft.ts';
 import type { RaftStatus } from '../raft/ready.ts';

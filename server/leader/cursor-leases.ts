@@ -8,8 +8,8 @@
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { CursorStatus } from '../../proto/rpc.ts';
-import type { CommandBody } from '../../proto/schema/command.ts';
 import { onAbort } from '../../proto/tasks.ts';
+import type { CommandBody } from '../fsm/command.ts';
 import { countEvents } from '../fsm/offset-gaps.ts';
 import type { State } from '../fsm/state.ts';
 

@@ -6,10 +6,10 @@
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { NodeAbsence } from '../../proto/rpc.ts';
-import type { CommandBody } from '../../proto/schema/command.ts';
 import { onAbort } from '../../proto/tasks.ts';
-import { isExitRecorded } from '../fsm/commands/absences.ts';
+import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
+import { isExitRecorded } from '../fsm/tables/node-exits.ts';
 
 export interface MissedAbsencesPorts {
   readonly clock: Clock;

@@ -3,8 +3,8 @@
  * events and subscribers get the same gap.
  */
 import { every } from '../../proto/tasks.ts';
+import type { EventCount } from '../fsm/core-state.ts';
 import { addOffsets, countEvents } from '../fsm/offset-gaps.ts';
-import type { EventCount } from '../fsm/state.ts';
 import type { LeaderContext, RetentionLimits } from './context.ts';
 
 const defaults: RetentionLimits = { eventsMax: 1_000_000, ageMs: 30 * 24 * 60 * 60 * 1000 };

@@ -7,11 +7,11 @@ import { isExpected, messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
-import type { CommandBody } from '../../proto/schema/command.ts';
 import { agentSync } from '../../proto/schema/constants.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { every } from '../../proto/tasks.ts';
+import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
 import type { GossipView } from '../gossip-view.ts';
 

@@ -11,6 +11,13 @@
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
+import {
+  incidentKey,
+  type RecordBatch,
+  recordsOf,
+  type SavedIncident,
+  type SavedRecords,
+} from '../fsm/tables/notify.ts';
 import type { HealthView } from './health-view.ts';
 import type { Draft } from './incidents/draft.ts';
 import type { Incident, ReceiverTraits } from './incidents/incident.ts';
@@ -23,16 +30,11 @@ import type { DeliveryResult } from './notification.ts';
 import { type Attempt, Outbox } from './outbox.ts';
 import {
   type FailedNotice,
-  incidentKey,
   type Notice,
   type Position,
   type ReceiverCounts,
   type RecentNotification,
-  type RecordBatch,
   RecordChanges,
-  recordsOf,
-  type SavedIncident,
-  type SavedRecords,
 } from './records.ts';
 
 export interface CorePorts {

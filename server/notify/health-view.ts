@@ -3,7 +3,8 @@
 import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
-import type { Outage, State } from '../fsm/state.ts';
+import type { State } from '../fsm/state.ts';
+import type { Outage } from '../fsm/tables/outages.ts';
 import type { Subject } from './incidents/routing.ts';
 import { digestOf, keyOf, type Problem, severityOf, type Transition } from './incidents/transitions.ts';
 import type { Alert } from './notification.ts';

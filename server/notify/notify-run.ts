@@ -5,18 +5,18 @@ import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
-import type { CommandBody } from '../../proto/schema/command.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { StoredEvent } from '../events/event-cache.ts';
 import type { EventLog } from '../events/event-log.ts';
+import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
+import type { RecordBatch } from '../fsm/tables/notify.ts';
 import { NotifyCore } from './core.ts';
 import { healthView } from './health-view.ts';
 import type { ReceiverTraits } from './incidents/incident.ts';
 import type { Now } from './incidents/now.ts';
 import type { Receiver } from './notification.ts';
 import type { Attempt } from './outbox.ts';
-import type { RecordBatch } from './records.ts';
 import { notificationOf } from './text/render.ts';
 
 export interface NotifyRunPorts {

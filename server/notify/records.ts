@@ -15,7 +15,7 @@
  */
 
 import type { NotificationResult, ReceiverStatus } from '../../proto/rpc.ts';
-import type { LaneKind } from './incidents/lane.ts';
+import type { RecordBatch } from '../fsm/tables/notify.ts';
 import type { Alert, NotificationKind } from './notification.ts';
 
 export interface Position {
@@ -44,27 +44,6 @@ export interface Notice {
   readonly createdMs: number;
 }
 
-export interface SavedMember {
-  readonly alert: Alert;
-  /** The worst severity that was notified. */
-  readonly severity: 'critical' | 'warning';
-}
-
-export interface SavedIncident {
-  readonly id: string;
-  readonly receiver: string;
-  readonly lane: string;
-  /** See `Lane`. Records of earlier versions lack the optional keys. */
-  readonly kind?: LaneKind | undefined;
-  readonly scope?: string | undefined;
-  readonly hasEnded?: boolean | undefined;
-  /** Number of the newest notification. */
-  readonly number: number;
-  /** Time of the cluster when that was made, in milliseconds. */
-  readonly notifiedMs: number;
-  readonly members: readonly SavedMember[];
-}
-
 export interface FailedNotice {
   readonly notice: Notice;
   readonly result: RecentNotification;
@@ -75,12 +54,6 @@ export interface RecentNotification extends NotificationResult {
 }
 
 export type ReceiverCounts = Pick<ReceiverStatus, 'delivered' | 'failed'>;
-
-/** The body of one Raft command. */
-export interface RecordBatch {
-  readonly put: Array<[string, unknown]>;
-  readonly remove: string[];
-}
 
 /** Well below the limit of a Raft command. */
 const batchBytesMax = 2 * 1024 * 1024;
@@ -122,49 +95,4 @@ export class RecordChanges {
     this.#units.clear();
     return batches;
   }
-}
-
-export type SavedRecords = ReadonlyMap<string, unknown>;
-
-/** The values whose key starts with `prefix/`. */
-export function recordsOf<T>(records: SavedRecords, prefix: string): T[] {
-  return entriesOf<T>(records, prefix).map(([, value]) => value);
-}
-
-/** As `recordsOf`, with the rest of each key. */
-export function entriesOf<T>(records: SavedRecords, prefix: string): Array<[string, T]> {
-  const start = `${prefix}/`;
-  return [...records]
-    .filter(([key]) => key.startsWith(start))
-    .map(([key, value]) => [key.slice(start.length), value as T]);
-}
-
-export function incidentKey({ receiver, id }: Pick<SavedIncident, 'receiver' | 'id'>): string {
-  return `incident/${receiver}/${id}`;
-}
-
-/**
- * The records after a restore. Those of the running cluster are newer than those of its snapshot. A new cluster takes over only the
- * incidents whose first notification was delivered: they are not notified twice, and the other problems are notified as new ones.
- */
-export function mergeRecords(
-  present: SavedRecords,
-  restored: SavedRecords,
-  isSameLog: boolean,
-): Map<string, unknown> {
-  if (isSameLog && present.size > 0) return new Map(present);
-  // A restore validates incidents only.
-  const undelivered = recordsOf<Partial<Notice> | null>(restored, 'notice').flatMap((notice) =>
-    notice?.number === 1 && typeof notice.receiver === 'string' && typeof notice.incident === 'string'
-      ? incidentKey({ receiver: notice.receiver, id: notice.incident })
-      : [],
-  );
-  const merged = new Map<string, unknown>();
-  for (const saved of recordsOf<SavedIncident>(restored, 'incident')) {
-    // An acknowledgement applies to the problems before its offset, which is an offset of the new log.
-    const members = saved.members.map((member) => ({ ...member, alert: { ...member.alert, offset: 0 } }));
-    merged.set(incidentKey(saved), { ...saved, members });
-  }
-  for (const key of undelivered) merged.delete(key);
-  return new Map([...merged, ...present]);
 }

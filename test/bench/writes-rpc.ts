@@ -19,7 +19,7 @@ import { hostRandom } from '../../proto/host-random.ts';
 import { connectRpc, makeRpcHost } from '../../proto/rpc/client.ts';
 import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import { tcp } from '../../proto/rpc/tcp.ts';
-import type { CommandBody } from '../../proto/schema/command.ts';
+import type { CatalogCommand } from '../../proto/schema/command.ts';
 import type { JournalRecord } from '../../proto/schema/journal.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
 import { type ComparedServers, startEtcd, startRollcall } from './support/compared-servers.ts';
@@ -142,7 +142,7 @@ function outputOf(serial: number): string {
   return `${serial} ${output}`.slice(0, 256);
 }
 
-function registration(serial: number): CommandBody {
+function registration(serial: number): CatalogCommand {
   const name = nodeOf(serial);
   const host = { id: '', address: '192.0.2.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
   const ofService = { serviceId: '', serviceName: '', serviceTags: [] };

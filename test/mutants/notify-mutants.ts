@@ -33,7 +33,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'silence-ignored',
     bug: 'silenced problems are notified',
-    file: 'server/notify/suppression/suppression.ts',
+    file: 'server/fsm/planned-suppression.ts',
     from: '(silence) => activeUntil(silence, nowMs))',
     to: '() => null)',
   },
@@ -54,7 +54,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'restore-forgets-incidents',
     bug: 'a restore replaces the records of notifications with older ones',
-    file: 'server/notify/records.ts',
+    file: 'server/fsm/tables/notify.ts',
     from: 'return new Map(present);',
     to: 'return new Map(restored);',
   },

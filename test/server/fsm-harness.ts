@@ -3,10 +3,10 @@ import { encode } from '../../proto/codec.ts';
 import type { Membership } from '../../proto/raft.ts';
 import type { IdempotencyKey } from '../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
-import type { CommandBody } from '../../proto/schema/command.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
-import { encodeCommand } from '../../server/fsm/commands/index.ts';
+import type { CommandBody } from '../../server/fsm/command.ts';
+import { type CommandResultOf, encodeCommand } from '../../server/fsm/command.ts';
 import { Fsm } from '../../server/fsm/fsm.ts';
 import type { CommandResult } from '../../server/fsm/outcome.ts';
 
@@ -23,11 +23,15 @@ export class FsmHarness {
   timeMs = startMs;
   elapsedMs = 0;
 
-  commit(body: CommandBody, idempotencyKey: IdempotencyKey | null = null): CommandResult {
+  commit<Body extends CommandBody>(
+    body: Body,
+    idempotencyKey: IdempotencyKey | null = null,
+  ): CommandResultOf<Body['kind']> {
     this.timeMs += 1000;
     this.elapsedMs += 1000;
     const { timeMs, elapsedMs } = this;
-    return this.#append('command', encodeCommand({ timeMs, elapsedMs, idempotencyKey, body }))!;
+    const data = encodeCommand({ timeMs, elapsedMs, idempotencyKey, body });
+    return this.#append('command', data) as CommandResultOf<Body['kind']>;
   }
 
   commitMembership(membership: Membership): void {
@@ -51,7 +55,7 @@ export class FsmHarness {
     return this.commit({ kind: 'node.failed', v: 1, node, life, evidence: { accuser: 'web-2' } });
   }
 
-  journal(node: string, records: JournalRecord[], journalId = `journal-${node}`): CommandResult {
+  journal(node: string, records: JournalRecord[], journalId = `journal-${node}`): CommandResultOf<'journal'> {
     return this.commit({ kind: 'journal', v: 1, identity: identityOf(node), journalId, records });
   }
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { CommandBody } from '../../proto/schema/command.ts';
+import type { CatalogCommand } from '../../proto/schema/command.ts';
 import { TestCluster, type TestServer, until } from './cluster.ts';
 import { checkOf, identityOf, put, turned } from './fsm-harness.ts';
 
-function register(node: string, status = 'passing'): CommandBody {
+function register(node: string, status = 'passing'): CatalogCommand {
   const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
   const check = { ...checkOf('up', { status }), node, serviceName: '', serviceTags: [] };
   return {
@@ -15,7 +15,7 @@ function register(node: string, status = 'passing'): CommandBody {
   };
 }
 
-function write(cluster: TestCluster, server: TestServer, body: CommandBody, key?: string) {
+function write(cluster: TestCluster, server: TestServer, body: CatalogCommand, key?: string) {
   const idempotencyKey = key === undefined ? null : { client: 'test', key };
   return until(cluster, server.rpc.call('catalog.write', { body, idempotencyKey }));
 }
@@ -176,7 +176,7 @@ test('a journal reaches the leader through any server and is applied once, and o
 test('invalid commands are rejected before they reach the Raft log', async () => {
   const cluster = new TestCluster('garbage');
   const server = await cluster.grow(1);
-  const send = (body: unknown) => write(cluster, server, body as CommandBody);
+  const send = (body: unknown) => write(cluster, server, body as CatalogCommand);
   await expect(send({ kind: 'leader.elected', v: 1 })).rejects.toMatchObject({ code: 'BAD_REQUEST' });
   await expect(send({ kind: 'node.failed', v: 1, node: 's1', life: 1, evidence: null })).rejects.toThrow(
     /^body.kind: /,

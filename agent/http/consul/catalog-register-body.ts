@@ -1,7 +1,7 @@
 /** Converts the bodies of `/v1/catalog/register` and `deregister` to commands for the Raft log. */
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { CommandBody } from '../../../proto/schema/command.ts';
+import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { mainPort, servicePorts } from '../../../proto/schema/definitions/service-ports.ts';
 import { durationFromNanoseconds, formatDuration } from '../../../proto/text/duration.ts';
 import { parseJsonBody } from '../body.ts';
@@ -10,7 +10,7 @@ import { error500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 
-type Register = Extract<CommandBody, { kind: 'catalog.register' }>;
+type Register = Extract<CatalogCommand, { kind: 'catalog.register' }>;
 
 const text = z.string().optional();
 const texts = z.record(z.string(), z.string()).optional();
@@ -113,7 +113,7 @@ export function parseRegister(request: ApiRequest, { facts, catalog }: RouteCont
   };
 }
 
-export function parseDeregister(request: ApiRequest, { catalog }: RouteContext): CommandBody {
+export function parseDeregister(request: ApiRequest, { catalog }: RouteContext): CatalogCommand {
   const input = decodeBody(deregisterInput, parseJsonBody(request));
   catalog.rejectOtherDatacenter(input.datacenter ?? '');
   return {

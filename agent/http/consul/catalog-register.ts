@@ -4,7 +4,7 @@
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
-import type { CommandBody } from '../../../proto/schema/command.ts';
+import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -28,7 +28,7 @@ export const registerRoutes = {
   },
 } satisfies Routes;
 
-async function write(request: ApiRequest, { rpc }: RouteContext, body: CommandBody): Promise<ApiResponse> {
+async function write(request: ApiRequest, { rpc }: RouteContext, body: CatalogCommand): Promise<ApiResponse> {
   const key = request.header('idempotency-key');
   if (key.length > idempotencyKeyLengthMax) {
     throw new ExpectedError('BAD_REQUEST', `Idempotency-Key: at most ${idempotencyKeyLengthMax} characters`);

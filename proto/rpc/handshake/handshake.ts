@@ -23,8 +23,8 @@ import { decodeObject, encodeHandshakeError, HandshakeError } from './handshake-
 import { HandshakeReader } from './handshake-reader.ts';
 
 /** Supported versions of the RPC protocol. */
-export const protocolMin = 1;
-export const protocolMax = 1;
+export const protocolMin = 2;
+export const protocolMax = 2;
 
 const magic = Buffer.from([0x52, 0x4f, 0x4c, 0x4c, 1]);
 const nonceBytes = 32;

@@ -116,7 +116,7 @@ export interface CheckDefinition {
   /** null: the agent's limit. */
   readonly outputBytesMax: number | null;
   readonly deregisterServiceAfterMs: number | null;
-  /** Missing when there are none, as in definitions that an earlier version saved. */
+  /** Missing when there are none. */
   readonly labels?: Readonly<Record<string, string>>;
   /** Includes those of its service. Missing when there are none. */
   readonly dependsOn?: readonly Dependency[];

@@ -1,7 +1,7 @@
 /** Catalog queries, and writes that do not come from an agent's journal. */
 import { z } from 'zod';
 import type { CheckRow, NodeRow, ServiceRow } from '../catalog.ts';
-import { commandBody } from '../command.ts';
+import { catalogCommand } from '../command.ts';
 import { call, stream } from './wire.ts';
 
 const readMode = z.enum(['default', 'consistent', 'stale']);
@@ -51,17 +51,6 @@ const idempotencyKey = z.object({ client: z.string().max(256), key: z.string().m
 /** Idempotency key of an HTTP write. */
 export type IdempotencyKey = Readonly<z.infer<typeof idempotencyKey>>;
 
-/** Commands that may be written over RPC. The leader writes all others itself or from a journal. */
-const writable: ReadonlySet<string> = new Set([
-  'catalog.register',
-  'catalog.deregister',
-  'node.left',
-  'node.reap',
-]);
-
-type CommandSchema = (typeof commandBody.options)[number];
-const writableBodies = commandBody.options.filter(({ shape }) => writable.has(shape.kind.value));
-
 const queryParams = z.compile(
   z.object({
     query: catalogQuery,
@@ -72,7 +61,7 @@ const queryParams = z.compile(
 
 const writeParams = z.compile(
   z.object({
-    body: z.discriminatedUnion('kind', writableBodies as [CommandSchema, ...CommandSchema[]]),
+    body: catalogCommand,
     idempotencyKey: idempotencyKey.nullable(),
   }),
 );

@@ -1,42 +1,30 @@
 /** Records absences that gossip observed while there was no leader. */
-import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import type { Body, Change } from '../change.ts';
-import type { ApplyResult } from '../outcome.ts';
-import type { State } from '../state.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { isExitRecorded, type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import { putCheck } from './checks.ts';
 import { failedOutput } from './nodes.ts';
 import { putService } from './services.ts';
 
-/** Observers can notice the same failure this far apart, in milliseconds. */
-const spreadMs = 6_000;
-/** Number of exits per node whose times are stored. */
-const endsMax = 16;
-
-/** Whether the event log already has an exit of this node between the two times, in Unix milliseconds of the leader's clock. */
-export function isExitRecorded(
-  { nodeExits }: Pick<State, 'nodeExits'>,
-  node: string,
-  { goneMs, returnedMs }: { readonly goneMs: number; readonly returnedMs: number },
-): boolean {
-  const endedMs = nodeExits.get(node)?.endedMs ?? [];
-  return endedMs.some((timeMs) => timeMs >= goneMs - spreadMs && timeMs <= returnedMs + spreadMs);
-}
-
-/** Stores how the node failed or left. `timeMs` is in Unix milliseconds. */
-export function recordExit({ state }: Change, { life, name }: NodeRow, offset: number, timeMs: number): void {
-  const earlierMs = state.nodeExits.get(name)?.endedMs ?? [];
-  const endedMs = [timeMs, ...earlierMs].slice(0, endsMax);
-  state.nodeExits.set(name, { life, offset, elapsedMs: state.elapsedMs, endedMs });
+/** Times are Unix milliseconds of the leader's clock. */
+export interface NodeAbsence {
+  readonly node: string;
+  readonly nodeId: string;
+  readonly state: 'failed' | 'left';
+  readonly goneMs: number;
+  readonly returnedMs: number;
+  readonly evidence: HealthEvent['Evidence'];
 }
 
 /**
  * The node is alive now and was alive under the last leader. Writes both missing events, with their original
  * times.
  */
-export function applyNodeAbsence(change: Change, body: Body<'node.absence'>): ApplyResult {
+export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsence): ApplyResult {
   const row = change.catalog.node(body.node);
-  if (row === undefined || row.external || row.id !== body.nodeId || row.state !== 'alive') return {};
-  if (isExitRecorded(change.state, row.name, body)) return {};
+  if (row === undefined || row.external || row.id !== body.nodeId || row.state !== 'alive') return unchanged;
+  if (isExitRecorded(change.state, row.name, body)) return unchanged;
   const { life, name: Node } = row;
   const { state } = body;
   const offset = change.emit({

@@ -1,5 +1,6 @@
 /** Consul's catalog/deregister: removes a check, a service with its checks, or a whole node. Unknown ids are ignored. */
-import type { Body, Change } from '../change.ts';
+import type { WireBody } from '../../../proto/schema/command.ts';
+import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
 import { removeCheck } from './checks.ts';
@@ -8,7 +9,7 @@ import { removeService } from './services.ts';
 
 const meta: EventMeta = { Cause: 'operator' };
 
-export function applyDeregister(change: Change, body: Body<'catalog.deregister'>): ApplyResult {
+export function applyDeregister(change: Change, body: WireBody<'catalog.deregister'>): ApplyResult {
   if (body.serviceId !== '') removeService(change, body.node, body.serviceId, meta);
   else if (body.checkId !== '') removeCheck(change, body.node, body.checkId, meta);
   else {

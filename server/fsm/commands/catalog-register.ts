@@ -3,7 +3,8 @@
  * anything is written. On the node of an agent only services and checks are accepted, and the agent's next anti-entropy run
  * removes those that it does not have.
  */
-import type { Body, Change } from '../change.ts';
+import type { WireBody } from '../../../proto/schema/command.ts';
+import type { Change } from '../change.ts';
 import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
@@ -11,7 +12,7 @@ import { putCheck } from './checks.ts';
 import { deleteNode, sameTexts } from './nodes.ts';
 import { putService } from './services.ts';
 
-type Register = Body<'catalog.register'>;
+type Register = WireBody<'catalog.register'>;
 
 const meta: EventMeta = { Cause: 'operator' };
 

@@ -2,7 +2,10 @@
  * Full comparison by anti-entropy: an agent with an empty journal sends all its services and checks, and the catalog takes them
  * over. Events of corrections have the cause `sync`, which shows operators that a change had been missed.
  */
-import type { Body, Change } from '../change.ts';
+
+import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
+import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { isReservedCheck, isReservedService } from '../reserved-rows.ts';
 import type { EventMeta } from './checks.ts';
@@ -10,11 +13,24 @@ import { checkInput, putCheck, removeCheck } from './checks.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { putService, removeService } from './services.ts';
 
-export function applySync(change: Change, body: Body<'sync'>): ApplyResult {
+export interface SyncBody {
+  readonly identity: AgentIdentity;
+  readonly journalId: string;
+  /** Last journal revision when the rows were read. The command has no effect if the catalog has a later one. */
+  readonly revision: number;
+  readonly services: readonly OwnService[];
+  readonly checks: readonly OwnCheck[];
+}
+
+/** Returns the number of corrected rows, and the last revision of this journal in the catalog. */
+export function applySync(
+  change: Change,
+  body: SyncBody,
+): ApplyResult<{ repairs: number; revision: number }> {
   const row = upsertAgentNode(change, body.identity);
   if ('error' in row) return row;
   const isStale = row.journalId === body.journalId && row.revision > body.revision;
-  if (isStale || row.state === 'left') return { revision: row.revision };
+  if (isStale || row.state === 'left') return { repairs: 0, revision: row.revision };
   const repairs = repairServices(change, row.name, body) + repairChecks(change, row.name, body);
   if (row.journalId !== body.journalId || row.revision !== body.revision) {
     change.catalog.advanceJournal(row.name, body.journalId, body.revision);
@@ -24,7 +40,7 @@ export function applySync(change: Change, body: Body<'sync'>): ApplyResult {
 
 const meta: EventMeta = { Cause: 'sync' };
 
-function repairServices(change: Change, node: string, body: Body<'sync'>): number {
+function repairServices(change: Change, node: string, body: SyncBody): number {
   const own = body.services.filter((service) => !isReservedService(service.id));
   const ids = new Set(own.map((service) => service.id));
   let repairs = 0;
@@ -35,7 +51,7 @@ function repairServices(change: Change, node: string, body: Body<'sync'>): numbe
   return repairs;
 }
 
-function repairChecks(change: Change, node: string, body: Body<'sync'>): number {
+function repairChecks(change: Change, node: string, body: SyncBody): number {
   const own = body.checks.filter((check) => !isReservedCheck(check.id));
   const ids = new Set(own.map((check) => check.id));
   let repairs = 0;

@@ -1,8 +1,11 @@
 /** Commands that the leader proposes from gossip. They have no effect if the node has rejoined since. */
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import type { Body, Change } from '../change.ts';
-import type { ApplyResult } from '../outcome.ts';
-import { recordExit } from './absences.ts';
+import type { WireBody } from '../../../proto/schema/command.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import {
   deleteNode,
   failedOutput,
@@ -12,7 +15,11 @@ import {
   upsertAgentNode,
 } from './nodes.ts';
 
-export function applyNodeAlive(change: Change, body: Body<'node.alive'>): ApplyResult {
+/** Gossip has an alive member that the catalog does not contain, or contains as failed or left. */
+export function applyNodeAlive(
+  change: Change,
+  body: { identity: AgentIdentity; incarnation: number },
+): ApplyResult {
   const { identity } = body;
   const known = change.catalog.node(identity.node);
   // Gossip does not have these fields, and the agent may have written them since this command was proposed.
@@ -28,9 +35,17 @@ export function applyNodeAlive(change: Change, body: Body<'node.alive'>): ApplyR
   return {};
 }
 
-export function applyNodeFailed(change: Change, body: Body<'node.failed'>): ApplyResult {
+export interface NodeFailed {
+  readonly node: string;
+  readonly life: number;
+  readonly evidence: HealthEvent['Evidence'];
+  /** When gossip detected it, if that was before there was a leader. Unix milliseconds of the leader's clock. */
+  readonly observedMs?: number;
+}
+
+export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed): ApplyResult {
   const row = rowInLife(change, body);
-  if (row?.state !== 'alive') return {};
+  if (row?.state !== 'alive') return unchanged;
   change.catalog.putNode({ ...row, state: 'failed', modifyIndex: change.index });
   updateSerfHealth(change, row.name, 'critical', failedOutput);
   const { observedMs } = body;
@@ -50,9 +65,9 @@ export function applyNodeFailed(change: Change, body: Body<'node.failed'>): Appl
 }
 
 /** A server keeps its services and checks, because it remains a voter and will return. Other nodes lose theirs. */
-export function applyNodeLeft(change: Change, body: Body<'node.left'>): ApplyResult {
+export function applyNodeLeft(change: Change<NodeExitsState>, body: WireBody<'node.left'>): ApplyResult {
   const row = rowInLife(change, body);
-  if (row === undefined || row.state === 'left') return {};
+  if (row === undefined || row.state === 'left') return unchanged;
   change.catalog.putNode({ ...row, state: 'left', modifyIndex: change.index });
   if (change.state.servers.has(row.id)) updateSerfHealth(change, row.name, 'critical', leftOutput);
   else change.catalog.clearNode(row.name, change.index);
@@ -70,23 +85,10 @@ export function applyNodeLeft(change: Change, body: Body<'node.left'>): ApplyRes
   return {};
 }
 
-export function applyNodeReap(change: Change, body: Body<'node.reap'>): ApplyResult {
+export function applyNodeReap(change: Change, body: WireBody<'node.reap'>): ApplyResult {
   const row = rowInLife(change, body);
-  if (row === undefined || row.state === 'alive' || change.state.servers.has(row.id)) return {};
+  if (row === undefined || row.state === 'alive' || change.state.servers.has(row.id)) return unchanged;
   deleteNode(change, row, 'reap');
-  return {};
-}
-
-export function applyNodeEvidence(change: Change, body: Body<'node.evidence'>): ApplyResult {
-  const ending = change.state.nodeExits.get(body.node);
-  if (ending?.life !== body.life) return {};
-  change.emit({
-    Kind: 'node.evidence',
-    Node: body.node,
-    Evidence: body.evidence,
-    Ref: ending.offset,
-    Life: body.life,
-  });
   return {};
 }
 

@@ -5,9 +5,9 @@
  */
 
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import type { JournalRecord } from '../../../proto/schema/journal.ts';
+import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
-import type { Body, Change } from '../change.ts';
+import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { isReservedCheck, isReservedService } from '../reserved-rows.ts';
 import type { EventMeta } from './checks.ts';
@@ -15,7 +15,15 @@ import { checkInput, emitCheckEvent, putCheck, removeCheck } from './checks.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { putService, removeService } from './services.ts';
 
-export function applyJournal(change: Change, body: Body<'journal'>): ApplyResult {
+export interface JournalBody {
+  readonly identity: AgentIdentity;
+  readonly journalId: string;
+  /** In order. */
+  readonly records: readonly JournalRecord[];
+}
+
+/** Returns the last revision of this journal in the catalog. */
+export function applyJournal(change: Change, body: JournalBody): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);
   if ('error' in row) return row;
   let revision = startOf(row, body);
@@ -35,7 +43,7 @@ export function applyJournal(change: Change, body: Body<'journal'>): ApplyResult
  * Revision after which this delivery continues. For a node without a journal (a new cluster, a reaped node) the agent's own
  * number is used; a new journal of a known node starts at 1.
  */
-function startOf(row: NodeRow, body: Body<'journal'>): number {
+function startOf(row: NodeRow, body: JournalBody): number {
   if (row.journalId === body.journalId) return row.revision;
   const first = body.records[0];
   return row.journalId === '' && first !== undefined ? revisionBefore(first) : 0;

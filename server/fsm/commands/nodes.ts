@@ -67,7 +67,6 @@ export function rejoinNode(change: Change, row: NodeRow): NodeRow {
 /** Removes a node with its services and checks. Emits one event. */
 export function deleteNode(change: Change, row: NodeRow, cause: EventCause): void {
   change.catalog.removeNode(row.name, change.index);
-  change.state.nodeExits.delete(row.name);
   change.emit({ Kind: 'node.reaped', Node: row.name, From: row.state, Cause: cause, Life: row.life });
 }
 

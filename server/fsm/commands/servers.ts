@@ -4,20 +4,8 @@
  */
 import type { Membership, ServerId } from '../../../proto/raft.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
-import type { Body, Change } from '../change.ts';
-import type { ApplyResult } from '../outcome.ts';
+import type { Change } from '../change.ts';
 import { deleteService, writeService } from './services.ts';
-
-/** When there are more, the oldest is deleted; autopilot would add that server again if it still ran. */
-const bannedMax = 1_000;
-
-export function applyBan({ state }: Change, { id, banned }: Body<'server.ban'>): ApplyResult {
-  state.bannedServers.delete(id);
-  if (banned) state.bannedServers.add(id);
-  const [oldest] = state.bannedServers;
-  if (state.bannedServers.size > bannedMax && oldest !== undefined) state.bannedServers.delete(oldest);
-  return {};
-}
 
 /** Applies a committed Raft configuration. */
 export function applyMembership(change: Change, membership: Membership): void {

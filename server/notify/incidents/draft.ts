@@ -1,6 +1,8 @@
 /** The content of a notification about some members of an incident. */
+
+import type { SavedMember } from '../../fsm/tables/notify.ts';
 import { alertsMax, type NotificationKind } from '../notification.ts';
-import type { Notice, SavedMember } from '../records.ts';
+import type { Notice } from '../records.ts';
 import type { Member } from './member.ts';
 
 export type Draft = Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context'>;

@@ -3,8 +3,9 @@
  *
  *     problem ──▶ lasts for `delay` ──▶ not suppressed ──▶ `group_wait` ──▶ firing ──▶ … repeat … ──▶ resolved
  */
+
+import type { SavedIncident } from '../../fsm/tables/notify.ts';
 import type { Alert, NotificationKind } from '../notification.ts';
-import type { SavedIncident } from '../records.ts';
 import type { Suppression } from '../suppression/suppression.ts';
 import { causeText, stillFailingText } from '../text/context-text.ts';
 import { type Draft, draftOf, savedMembers } from './draft.ts';
@@ -108,7 +109,7 @@ export class Incident {
     this.#notifiedMs = Math.min(saved.notifiedMs, elapsedMs);
     // The receiver may have restarted in the meantime.
     this.#refreshedMs = -never;
-    this.#hasEnded = saved.hasEnded ?? !this.hasActiveMembers;
+    this.#hasEnded = saved.hasEnded;
     if (this.#recovered().length > 0) this.#recoveries = { firstMs: elapsedMs, lastMs: elapsedMs };
   }
 

@@ -1,8 +1,8 @@
 /** Keeps track of the open problems, and routes them to the incidents of each receiver. */
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import type { SavedIncident, SavedMember } from '../../fsm/tables/notify.ts';
 import type { HealthView } from '../health-view.ts';
 import type { Alert } from '../notification.ts';
-import type { SavedIncident, SavedMember } from '../records.ts';
 import { Burst } from '../suppression/burst.ts';
 import type { Incident, ProblemEnd, ReceiverTraits } from './incident.ts';
 import { earliest, type Now, never } from './now.ts';

@@ -1,19 +1,7 @@
 /** A lane decides which problems share an incident. It has one open incident, and its notifications are sent in order. */
-import type { Target } from './routing.ts';
 
-export const laneKinds = [
-  /** One node or check. */
-  'single',
-  /** The problems with the same values of `group`. */
-  'group',
-  /** A node, check or group that is flapping. Its problems last until they are steady. */
-  'flapping',
-  /** The members of one outage. */
-  'outage',
-  /** All problems that start while the receiver would get too many notifications. */
-  'overflow',
-] as const;
-export type LaneKind = (typeof laneKinds)[number];
+import type { LaneKind } from '../../fsm/tables/notify.ts';
+import type { Target } from './routing.ts';
 
 export interface Lane {
   readonly name: string;

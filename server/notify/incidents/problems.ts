@@ -2,7 +2,8 @@
  * The open problems, and how often nodes and checks have changed. Both are saved, so that the next leader knows the start and the
  * evidence of a problem that still waits for its notification.
  */
-import { entriesOf, type RecordChanges, type SavedRecords } from '../records.ts';
+import { entriesOf, type SavedRecords } from '../../fsm/tables/notify.ts';
+import type { RecordChanges } from '../records.ts';
 import { type Flap, steadyAtMs, updateFlap } from '../suppression/flapping.ts';
 import { keyOf, type Problem, severityOf } from './transitions.ts';
 

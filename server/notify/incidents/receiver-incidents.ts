@@ -1,7 +1,8 @@
 /** The open incidents of one receiver: decides which incident a problem belongs to, and runs those that are due. */
-import type { Outage } from '../../fsm/state.ts';
+
+import type { SavedIncident, SavedMember } from '../../fsm/tables/notify.ts';
+import type { Outage } from '../../fsm/tables/outages.ts';
 import type { Alert } from '../notification.ts';
-import type { SavedIncident, SavedMember } from '../records.ts';
 import { Incident, type IncidentPorts, type ProblemEnd, type ReceiverTraits } from './incident.ts';
 import { type Lane, overflowLane } from './lane.ts';
 import { Member, type MemberFields } from './member.ts';
@@ -67,7 +68,7 @@ export class ReceiverIncidents {
 
   restore(saved: SavedIncident, targetOf: (member: SavedMember) => Target, now: Now): void {
     const members = saved.members.map((each) => new Member({ ...each, target: targetOf(each) }, now));
-    const lane = { name: saved.lane, kind: saved.kind ?? 'single', scope: saved.scope };
+    const lane = { name: saved.lane, kind: saved.kind, scope: saved.scope };
     const incident = this.#open(saved.id, lane, members[0]!.target, null);
     for (const member of members) {
       member.markNotified();

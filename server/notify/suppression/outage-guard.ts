@@ -5,7 +5,10 @@
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
-import type { NodeExit, Outage, OutageScope, State } from '../../fsm/state.ts';
+import type { State } from '../../fsm/state.ts';
+import type { NodeExit } from '../../fsm/tables/node-exits.ts';
+import type { Outage, OutageScope } from '../../fsm/tables/outages.ts';
+import { outagesMax } from '../../fsm/tables/outages.ts';
 import type { Alert } from '../notification.ts';
 
 export interface OutageSettings {
@@ -22,8 +25,6 @@ export const outageDefaults: OutageSettings = { share: 0.3, min: 5, withinMs: 60
 /** It ends when fewer than this part of the nodes that it needed still fail, or after a day: then it is the normal state. */
 const endShare = 0.5;
 const outageMsMax = 24 * 3_600_000;
-/** Further ones wait until one ends. */
-export const outagesMax = 10;
 
 /** The nodes of a datacenter, or those that run a service with a tag. */
 interface Members {

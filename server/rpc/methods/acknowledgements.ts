@@ -3,9 +3,9 @@
 import { ExpectedError } from '../../../proto/errors.ts';
 import { acknowledgementRpc } from '../../../proto/schema/rpc/acknowledgements.ts';
 import type { State } from '../../fsm/state.ts';
+import type { AckTarget } from '../../fsm/tables/acknowledgements.ts';
+import { recordsOf, type SavedIncident } from '../../fsm/tables/notify.ts';
 import { isSigned } from '../../notify/ack-links.ts';
-import { recordsOf, type SavedIncident } from '../../notify/records.ts';
-import type { AckTarget } from '../../notify/suppression/acknowledgements.ts';
 import { defineMethods } from '../method.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {

@@ -2,7 +2,8 @@
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { notifyRpc } from '../../../proto/schema/rpc/notify.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';
-import { type FailedNotice, type RecentNotification, recordsOf } from '../../notify/records.ts';
+import { recordsOf } from '../../fsm/tables/notify.ts';
+import type { FailedNotice, RecentNotification } from '../../notify/records.ts';
 import { defineMethods } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 

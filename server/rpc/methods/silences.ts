@@ -6,10 +6,10 @@ import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { SilenceMatch } from '../../../proto/schema/notify/silence.ts';
 import { silenceRpc } from '../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
+import { targetOf } from '../../fsm/planned-suppression.ts';
 import { isReservedCheck } from '../../fsm/reserved-rows.ts';
+import { matchesTarget, statusOf } from '../../fsm/silence-match.ts';
 import type { State } from '../../fsm/state.ts';
-import { matchesTarget, statusOf } from '../../notify/suppression/silences.ts';
-import { targetOf } from '../../notify/suppression/suppression.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 
 export const silenceMethods = defineMethods(silenceRpc, {

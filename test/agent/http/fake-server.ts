@@ -11,11 +11,11 @@ import type {
   RpcCalls,
   RpcStreams,
 } from '../../../proto/rpc.ts';
-import type { CommandBody } from '../../../proto/schema/command.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { IndexNotifier } from '../../../server/catalog/index-notifier.ts';
 import { queryCatalog } from '../../../server/catalog/query.ts';
+import type { CommandBody } from '../../../server/fsm/command.ts';
 import { Fsm } from '../../../server/fsm/fsm.ts';
 import { gapAt } from '../../../server/fsm/offset-gaps.ts';
 import { realClock } from './real-clock.ts';

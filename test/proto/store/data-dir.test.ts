@@ -30,7 +30,7 @@ async function put(disk: SimDisk, name: string, text = ''): Promise<void> {
 test('the node id and the cluster id are kept in the directory', async () => {
   const disk = newDisk();
   const folder = await open(disk);
-  expect(folder.meta).toMatchObject({ format: 1, clusterId: null, createdAt: '2026-01-01T00:00:00.000Z' });
+  expect(folder.meta).toMatchObject({ format: 2, clusterId: null, createdAt: '2026-01-01T00:00:00.000Z' });
   await folder.update({ clusterId });
   disk.crash('all');
   const again = await open(disk);
@@ -135,12 +135,12 @@ describe('an unusable directory is reported with advice', () => {
 
   test('of a newer format', async () => {
     const disk = newDisk();
-    await put(disk, 'meta.json', '{"format":2}');
+    await put(disk, 'meta.json', '{"format":3}');
     const error = await failure(disk);
     expect([error.code, error.message]).toEqual(['DISK_FOREIGN', expect.stringContaining('newer version')]);
   });
 
-  test.each(['', '{', '[]', '{"format":1}', '{"format":1,"nodeId":"x","clusterId":null,"createdAt":""}'])(
+  test.each(['', '{', '[]', '{"format":2}', '{"format":2,"nodeId":"x","clusterId":null,"createdAt":""}'])(
     'with the meta.json %j',
     async (text) => {
       const disk = newDisk();
@@ -149,9 +149,9 @@ describe('an unusable directory is reported with advice', () => {
     },
   );
 
-  test('of a server of an early version, which would bootstrap a second cluster', async () => {
+  test('of an early development version', async () => {
     const disk = newDisk();
-    await (await open(disk)).update({ clusterId, seed: { clusterId } });
+    await put(disk, 'meta.json', '{"format":1}');
     expect((await failure(disk)).message).toContain('early development version');
   });
 

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { decode } from '../../../proto/codec.ts';
-import type { Command } from '../../../proto/schema/command.ts';
 import { type AppendOutcome, ProposalQueue, proposalsMax } from '../../../server/consensus/proposal-queue.ts';
+import type { Command } from '../../../server/fsm/command.ts';
 
 const body = { kind: 'events.trim' as const, v: 1 as const, firstKept: 1 };
 
 function outcomeAt(index: number, error: { code: 'NAME_TAKEN'; message: string } | null = null) {
-  return { index, offset: 0, error, revision: 0, repairs: 0 };
+  return { index, offset: 0, error, kind: 'sync' };
 }
 
 function entryAt(index: number, term: number) {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { CommandBody } from '../../../proto/schema/command.ts';
+import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 
 const idempotencyKey = null;
 
-function register(name: string): CommandBody {
+function register(name: string): CatalogCommand {
   const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
   return {
     kind: 'catalog.register',
@@ -151,7 +151,7 @@ test('a server stops at a command of a newer version and loses nothing', async (
   const cluster = new TestCluster('newer');
   const leader = await cluster.grow(1);
   const { raftNode } = leader.consensus;
-  const newer = { kind: 'quota.set', v: 1 } as unknown as CommandBody;
+  const newer = { kind: 'quota.set', v: 1 } as unknown as CatalogCommand;
   await expect(until(cluster, raftNode.propose(newer))).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
   expect(leader.halted?.message).toMatch(/"quota.set" in version 1.*Upgrade this server/);
   await expect(raftNode.propose(register('db'))).rejects.toMatchObject({ code: 'PROTOCOL' });

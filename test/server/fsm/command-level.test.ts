@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { levelOf } from '../../../server/fsm/command-level.ts';
+import { levelOf } from '../../../server/fsm/command.ts';
 import { encodeState, StateBuilder, viewState } from '../../../server/fsm/snapshot.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 import { useHigherCommandLevel } from '../higher-command-level.ts';

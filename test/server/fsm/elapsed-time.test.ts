@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import type { CommandBody } from '../../../proto/schema/command.ts';
+import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { ElapsedTime } from '../../../server/fsm/elapsed-time.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { TestCluster, until } from '../cluster.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-function register(name: string): CommandBody {
+function register(name: string): CatalogCommand {
   const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
   return {
     kind: 'catalog.register',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../proto/codec.ts';
-import type { CommandBody } from '../../../proto/schema/command.ts';
 import { healthEvent } from '../../../proto/schema/event.ts';
+import type { CommandBody } from '../../../server/fsm/command.ts';
 import { encodeState, StateBuilder, viewState } from '../../../server/fsm/snapshot.ts';
 import { checkOf, FsmHarness, put, serviceOf, startMs, turned } from '../fsm-harness.ts';
 

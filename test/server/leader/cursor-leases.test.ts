@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import type { CommandBody } from '../../../proto/schema/command.ts';
+import type { CommandBody } from '../../../server/fsm/command.ts';
 import { CursorLeases } from '../../../server/leader/cursor-leases.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FsmHarness } from '../fsm-harness.ts';

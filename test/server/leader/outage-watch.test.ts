@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { CommandBody } from '../../../proto/schema/command.ts';
+import type { CommandBody } from '../../../server/fsm/command.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 
 function register(node: string, status: string): CommandBody {

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { CommandBody } from '../../../proto/schema/command.ts';
+import type { CommandBody } from '../../../server/fsm/command.ts';
 import { Reconcile } from '../../../server/leader/reconcile.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FakeGossip, silent } from '../fakes.ts';

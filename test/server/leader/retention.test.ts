@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { CommandBody } from '../../../proto/schema/command.ts';
 import { startTask } from '../../../proto/tasks.ts';
-import type { EventCount, State } from '../../../server/fsm/state.ts';
+import type { CommandBody } from '../../../server/fsm/command.ts';
+import type { EventCount } from '../../../server/fsm/core-state.ts';
+import type { State } from '../../../server/fsm/state.ts';
 import type { RetentionLimits } from '../../../server/leader/context.ts';
 import { trimEvents } from '../../../server/leader/retention.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';

@@ -1,5 +1,6 @@
 /** Raft commands that cause and suppress notifications. */
-import type { CommandBody } from '../../../proto/schema/command.ts';
+import type { CatalogCommand } from '../../../proto/schema/command.ts';
+import type { CommandBody } from '../../../server/fsm/command.ts';
 import { checkOf } from '../fsm-harness.ts';
 
 export interface CheckFields {
@@ -13,7 +14,7 @@ export function setCheck(
   node: string,
   status: string,
   { output = `${node} is ${status}`, meta = {} }: CheckFields = {},
-): CommandBody {
+): CatalogCommand {
   const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta };
   return {
     kind: 'catalog.register',

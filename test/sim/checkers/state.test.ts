@@ -19,12 +19,12 @@ test('a server with another state, or another result of an entry, is reported', 
   other.alive('web-2');
   checker.compareState('a', one.fsm);
   checker.compareState('b', other.fsm);
-  const result = { index: 1, offset: 0, error: null, revision: 0, repairs: 0 };
+  const result = { index: 1, offset: 0, error: null, kind: 'sync' };
   checker.applied('a', 7, { result, events: [], trimmedTo: null, gap: null }, new FsmHarness().fsm);
   checker.applied(
     'b',
     7,
-    { result: { ...result, repairs: 1 }, events: [], trimmedTo: null, gap: null },
+    { result: { ...result, offset: 1 }, events: [], trimmedTo: null, gap: null },
     new FsmHarness().fsm,
   );
   expect(violations.list.map(({ text }) => text)).toEqual([

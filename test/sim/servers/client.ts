@@ -4,7 +4,7 @@
  */
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { IdempotencyKey, ReadMode, Rpc } from '../../../proto/rpc.ts';
-import type { CommandBody } from '../../../proto/schema/command.ts';
+import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { type ValuesChecker, valueCheck } from '../checkers/values.ts';
 import type { Violations } from '../checkers/violations.ts';
 import type { SimHost } from '../machine/host.ts';
@@ -207,7 +207,7 @@ export async function readValue(
 }
 
 /** An external node with one check, whose status is the value. Each write makes an event. */
-export function registration(name: string, value: string): CommandBody {
+export function registration(name: string, value: string): CatalogCommand {
   return {
     kind: 'catalog.register',
     v: 1,

@@ -70,8 +70,8 @@ const s = { kind: 'server', nodeId: 'id-s', node: 's', clusterId: 'c1' } as cons
 
 test('both sides learn the identity of the other', async () => {
   const results = await updateGossip({ identity: a }, { identity: s });
-  expect(results.caller).toMatchObject({ result: { peer: s, protocol: 1 } });
-  expect(results.listener).toMatchObject({ result: { peer: a, protocol: 1 } });
+  expect(results.caller).toMatchObject({ result: { peer: s, protocol: 2 } });
+  expect(results.listener).toMatchObject({ result: { peer: a, protocol: 2 } });
 });
 
 test('the handshake works with any chunks', async () => {
@@ -165,8 +165,8 @@ test('a reflected proof is rejected', async () => {
 
 function helloBytes(changes: Record<string, unknown>): Uint8Array {
   const hello = {
-    min: 1,
-    max: 1,
+    min: 2,
+    max: 2,
     kind: 'agent',
     nodeId: 'x',
     node: 'x',
@@ -183,7 +183,7 @@ test('a peer without a common protocol version is rejected', async () => {
   const { outcome } = await receiveBytes(helloBytes({ min: 3, max: 4 }));
   expect(outcome).toMatchObject({
     reason: 'protocol',
-    message: expect.stringMatching(/supports RPC protocol 3 to 4, .* 1 to 1: upgrade the older one/),
+    message: expect.stringMatching(/supports RPC protocol 3 to 4, .* 2 to 2: upgrade the older one/),
   });
 });
 
@@ -192,7 +192,7 @@ test('a newer peer with a common version is accepted', async () => {
     helloBytes({ min: 1, max: 9, colour: 'green' }),
     encodeFrame('proof', 0, new Uint8Array(0)),
   ]);
-  expect((await receiveBytes(bytes)).outcome).toMatchObject({ result: { protocol: 1 } });
+  expect((await receiveBytes(bytes)).outcome).toMatchObject({ result: { protocol: 2 } });
 });
 
 test('other protocols are recognised and get no answer', async () => {

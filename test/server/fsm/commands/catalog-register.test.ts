@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Body } from '../../../../server/fsm/change.ts';
+import type { Body } from '../../../../server/fsm/command.ts';
 import { checkOf, FsmHarness, membershipOf, put, serviceOf } from '../../fsm-harness.ts';
 
 type Fields = Partial<Omit<Body<'catalog.register'>, 'kind' | 'v' | 'node'>>;

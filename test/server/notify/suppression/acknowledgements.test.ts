@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RpcPeer } from '../../../../proto/rpc.ts';
-import { acknowledgementsMax } from '../../../../server/fsm/commands/acknowledgements.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
+import { acknowledgementsMax } from '../../../../server/fsm/tables/acknowledgements.ts';
 import { ackUrl, isSigned } from '../../../../server/notify/ack-links.ts';
 import { suppressedBy } from '../../../../server/notify/suppression/suppression.ts';
 import { TestCluster, until } from '../../cluster.ts';

@@ -68,7 +68,6 @@ test('maintenance mode of a node or service suppresses their failures', () => {
 
 test('failures are marked in the event log while they are suppressed, but their ends are not', () => {
   const fleet = new Fleet();
-  fleet.commit({ kind: 'level.raise', v: 1, level: 2 });
   const silence = { id: 'a', by: 'ann', reason: 'new disks', startMs: null, durationMs: 60_000 };
   fleet.commit({
     kind: 'silence.put',
@@ -91,14 +90,13 @@ test('failures are marked in the event log while they are suppressed, but their 
   ]);
 });
 
-test('servers of earlier versions write no marks, so none are written before all support them', () => {
+test('failures during maintenance are marked, also in the command that starts it', () => {
   const fleet = new Fleet();
   const maintenance = checkOf('_node_maintenance', { status: 'critical', type: 'maintenance', notes: 'x' });
   fleet.journal('web-1', [put(1, maintenance), put(2, checkOf('disk', { status: 'critical' }))]);
-  fleet.commit({ kind: 'level.raise', v: 1, level: 2 });
   fleet.journal('web-1', [put(3, checkOf('http', { status: 'critical' }))]);
   const marks = fleet.events.filter(({ Kind }) => Kind === 'check.added').map(({ Suppressed }) => Suppressed);
-  expect(marks).toEqual([undefined, 'maintenance: x']);
+  expect(marks).toEqual(['maintenance: x', 'maintenance: x']);
 });
 
 test('the consequence of a failure names the cause at the root', () => {

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import type { CallMethod, RpcCalls, RpcPeer } from '../../../../proto/rpc.ts';
 import type { PolicyRule, TokenInput } from '../../../../proto/schema/acl.ts';
-import type { AclCommand, CommandBody } from '../../../../proto/schema/command.ts';
+import type { AclCommand } from '../../../../proto/schema/command.ts';
+import type { CommandBody } from '../../../../server/fsm/command.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
 import { identityOf } from '../../fsm-harness.ts';
 

@@ -1,16 +1,17 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/codec.ts';
-import type { CommandBody } from '../../../../proto/schema/command.ts';
+import type { CatalogCommand } from '../../../../proto/schema/command.ts';
+import type { CommandBody } from '../../../../server/fsm/command.ts';
 import { StateBuilder } from '../../../../server/fsm/snapshot.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
 import { saveSnapshot } from '../../snapshots.ts';
 
-function external(name: string): CommandBody {
+function external(name: string): CatalogCommand {
   const node = { name, id: '', address: '10.0.0.9', datacenter: 'dc1', taggedAddresses: null, meta: null };
   return { kind: 'catalog.register', v: 1, node: { ...node, skipUpdate: false }, service: null, checks: [] };
 }
 
-async function write(cluster: TestCluster, at: TestServer, body: CommandBody): Promise<void> {
+async function write(cluster: TestCluster, at: TestServer, body: CatalogCommand): Promise<void> {
   await until(cluster, at.rpc.call('catalog.write', { body, idempotencyKey: null }));
 }
 
@@ -99,7 +100,13 @@ test('a restore continues at the next leader, reaches all servers and leaves a g
   cluster.updateGossip();
   await cluster.leader();
   const pieces = await savedAt(cluster, leader);
-  const again: CommandBody = { kind: 'catalog.deregister', v: 1, node: 'db-1', serviceId: '', checkId: '' };
+  const again: CatalogCommand = {
+    kind: 'catalog.deregister',
+    v: 1,
+    node: 'db-1',
+    serviceId: '',
+    checkId: '',
+  };
   await write(cluster, leader, again);
   await write(cluster, leader, external('db-2'));
   const [follower, other] = cluster.servers.filter((server) => server !== leader) as [TestServer, TestServer];

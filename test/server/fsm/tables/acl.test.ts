@@ -3,7 +3,6 @@ import { anonymousId } from '../../../../proto/acl/access.ts';
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import type { TokenInput } from '../../../../proto/schema/acl.ts';
 import { managementPolicyId } from '../../../../server/fsm/acl-state.ts';
-import { upgradeCommand } from '../../../../server/fsm/command-level.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
 import { FsmHarness, startMs } from '../../fsm-harness.ts';
 
@@ -28,9 +27,9 @@ function tokenOf(n: number, fields: Partial<TokenInput> = {}): TokenInput {
   };
 }
 
-function putToken(n: number, fields: Partial<TokenInput> = {}, create = true, level = 3) {
+function putToken(n: number, fields: Partial<TokenInput> = {}, create = true) {
   const body = { kind: 'acl.token.put', v: 1, create, token: tokenOf(n, fields) } as const;
-  return harness.commit(upgradeCommand(body, level)).error?.message;
+  return harness.commit(body).error?.message;
 }
 
 function putPolicy(n: number, name: string, create = true) {
@@ -100,16 +99,13 @@ test('an expired token is removed with the next change', () => {
   expect(harness.fsm.state.acl.accessors.has(hashSecret('secret 1'))).toBe(false);
 });
 
-test.each([
-  { level: 2, isKept: false },
-  { level: 3, isKept: true },
-])('a wall clock that is ahead at command level $level: token is kept: $isKept', ({ level, isKept }) => {
-  putToken(1, { expiresInMs: 60_000 }, true, level);
-  putToken(1, { description: 'changed' }, false, level);
+test('a wall clock that is ahead deletes no token', () => {
+  putToken(1, { expiresInMs: 60_000 }, true);
+  putToken(1, { description: 'changed' }, false);
   harness.timeMs += 86_400_000;
-  expect(putToken(1, {}, false, level)).toMatch(/Cannot find token/);
-  expect(harness.fsm.state.acl.tokens.has(idOf(1))).toBe(isKept);
-  expect(putToken(1, {}, true, level)).toBeUndefined();
+  expect(putToken(1, {}, false)).toMatch(/Cannot find token/);
+  expect(harness.fsm.state.acl.tokens.has(idOf(1))).toBe(true);
+  expect(putToken(1, {}, true)).toBeUndefined();
 });
 
 test('a snapshot has the tokens, and no secrets', () => {

@@ -1,7 +1,7 @@
 /** Which silence applies to an alert at a given time. */
-import type { Silence, SilenceMatch, SilenceStatus } from '../../../proto/schema/notify/silence.ts';
-import { type NextTime, parseCron } from '../../../proto/text/cron.ts';
-import { matchesGlob } from '../../../proto/text/glob.ts';
+import type { Silence, SilenceMatch, SilenceStatus } from '../../proto/schema/notify/silence.ts';
+import { type NextTime, parseCron } from '../../proto/text/cron.ts';
+import { matchesGlob } from '../../proto/text/glob.ts';
 
 /** What patterns are compared with. Names that do not apply are ''. */
 export interface Target {

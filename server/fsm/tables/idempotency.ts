@@ -3,8 +3,12 @@
  * table is part of the state machine. Results expire by the time of the cluster, so all servers delete the same ones at the
  * same entry.
  */
-import type { IdempotencyKey } from '../../proto/rpc.ts';
-import type { CommandResult } from './outcome.ts';
+
+import { z } from 'zod';
+import { errorCodes } from '../../../proto/errors.ts';
+import type { IdempotencyKey } from '../../../proto/rpc.ts';
+import type { CommandResult } from '../outcome.ts';
+import { count, defineTable } from '../table.ts';
 
 export interface StoredResult {
   readonly idempotencyKey: IdempotencyKey;
@@ -69,3 +73,36 @@ export class IdempotencyKeys {
 function keyOf(idempotencyKey: IdempotencyKey): string {
   return `${idempotencyKey.client}\0${idempotencyKey.key}`;
 }
+
+const storedResult: z.ZodType<StoredResult> = z.object({
+  idempotencyKey: z.object({ client: z.string(), key: z.string() }),
+  elapsedMs: z.number(),
+  result: z.looseObject({
+    kind: z.string(),
+    index: count,
+    offset: count,
+    error: z.object({ code: z.enum(errorCodes), message: z.string() }).nullable(),
+  }),
+});
+
+export const idempotencyTable = defineTable({
+  name: 'idempotencyKeys',
+  empty: () => ({ idempotencyKeys: new IdempotencyKeys() }),
+  records: {
+    result: {
+      schema: storedResult,
+      save: ({ idempotencyKeys }) => idempotencyKeys.all(),
+      load: ({ idempotencyKeys }, row) => idempotencyKeys.add(row),
+    },
+  },
+  /** Keeps the results of both: a retry of either write must not be applied again. */
+  restore({ state }, saved, { shiftMs }) {
+    const shifted = saved.idempotencyKeys
+      .all()
+      .map((row) => ({ ...row, elapsedMs: row.elapsedMs + shiftMs }));
+    const rows = [...shifted, ...state.idempotencyKeys.all()].sort((a, b) => a.elapsedMs - b.elapsedMs);
+    state.idempotencyKeys = new IdempotencyKeys();
+    for (const row of rows) state.idempotencyKeys.add(row);
+  },
+  commands: {},
+});

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { CommandBody } from '../../../../proto/schema/command.ts';
-import { Change } from '../../../../server/fsm/change.ts';
-import { replaceCatalog } from '../../../../server/fsm/commands/replace-catalog.ts';
-import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
-import type { State } from '../../../../server/fsm/state.ts';
-import { checkOf, FsmHarness, membershipOf, put, turned } from '../../fsm-harness.ts';
+import { Change } from '../../../server/fsm/change.ts';
+import type { CommandBody } from '../../../server/fsm/command.ts';
+import { restoreSnapshot } from '../../../server/fsm/restore-snapshot.ts';
+import { encodeState, StateBuilder, viewState } from '../../../server/fsm/snapshot.ts';
+import type { State } from '../../../server/fsm/state.ts';
+import { checkOf, FsmHarness, membershipOf, put, turned } from '../fsm-harness.ts';
 
 function copyOf({ fsm }: FsmHarness): State {
   const builder = new StateBuilder();
@@ -14,7 +14,7 @@ function copyOf({ fsm }: FsmHarness): State {
 
 function replace({ fsm }: FsmHarness, taken: State): Change {
   const change = new Change(fsm.state, fsm.state.index + 1, fsm.state.events.timeMs);
-  replaceCatalog(change, taken);
+  restoreSnapshot(change, taken);
   return change;
 }
 

@@ -1,15 +1,64 @@
-/** Commands that change tokens and policies. The messages are Consul's. */
+/** Tokens and policies. The messages are Consul's. */
+import { z } from 'zod';
 import { anonymousId } from '../../../proto/acl/access.ts';
-import type { AclToken, TokenInput } from '../../../proto/schema/acl.ts';
-import { type AclState, managementPolicyId, putToken, removeToken } from '../acl-state.ts';
-import type { Body, Change } from '../change.ts';
-import { type ApplyResult, type CommandError, reject } from '../outcome.ts';
+import { type AclToken, aclPolicy, aclToken, type TokenInput } from '../../../proto/schema/acl.ts';
+import type { WireBody } from '../../../proto/schema/command.ts';
+import {
+  type AclState,
+  emptyAclState,
+  managementPolicyId,
+  putToken,
+  removeToken,
+  writtenPolicies,
+  writtenTokens,
+} from '../acl-state.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, type CommandError, reject, unchanged } from '../outcome.ts';
+import { count, defineTable } from '../table.ts';
+
+export const aclTable = defineTable({
+  name: 'acl',
+  empty: () => ({ acl: emptyAclState() }),
+  records: {
+    acl: {
+      schema: z.object({ bootstrapIndex: count, index: count }),
+      save: ({ acl: { bootstrapIndex, index } }) => (index === 1 ? [] : [{ bootstrapIndex, index }]),
+      load({ acl }, row) {
+        acl.bootstrapIndex = row.bootstrapIndex;
+        acl.index = row.index;
+      },
+    },
+    aclPolicy: {
+      schema: aclPolicy,
+      save: ({ acl }) => writtenPolicies(acl),
+      load: ({ acl }, row) => acl.policies.set(row.id, row),
+    },
+    aclToken: {
+      schema: aclToken,
+      save: ({ acl }) => writtenTokens(acl),
+      load: ({ acl }, row) => putToken(acl, row),
+    },
+  },
+  /** A snapshot from before the first token changes nothing: it would lock out everybody. */
+  restore({ state, index }, { acl }) {
+    if (acl.index !== 1) Object.assign(state.acl, { ...acl, index });
+  },
+  commands: {
+    'acl.token.put': { level: 1, version: 1, apply: applyTokenPut },
+    'acl.token.delete': { level: 1, version: 1, apply: applyTokenDelete },
+    'acl.policy.put': { level: 1, version: 1, apply: applyPolicyPut },
+    'acl.policy.delete': { level: 1, version: 1, apply: applyPolicyDelete },
+    'acl.bootstrap': { level: 1, version: 1, apply: applyBootstrap },
+  },
+});
+
+type AclChange = Change<{ acl: AclState }>;
 
 /** Further rows are rejected. */
 const tokensMax = 100_000;
 const policiesMax = 10_000;
 
-export function applyPolicyPut(change: Change, { policy, create }: Body<'acl.policy.put'>): ApplyResult {
+function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.policy.put'>): ApplyResult {
   const { acl } = change.state;
   const before = acl.policies.get(policy.id);
   if (create && before !== undefined) return reject('BAD_REQUEST', 'Invalid Policy: ID is already in use');
@@ -35,12 +84,12 @@ export function applyPolicyPut(change: Change, { policy, create }: Body<'acl.pol
 }
 
 /** Tokens lose the policy. An unknown id is no error, as in Consul. */
-export function applyPolicyDelete(change: Change, { id }: Body<'acl.policy.delete'>): ApplyResult {
+function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delete'>): ApplyResult {
   const { acl } = change.state;
   if (id === managementPolicyId) {
     return reject('BAD_REQUEST', 'Delete operation not permitted on the builtin global-management policy');
   }
-  if (!acl.policies.delete(id)) return {};
+  if (!acl.policies.delete(id)) return unchanged;
   for (const token of [...acl.tokens.values()]) {
     if (!token.policyIds.includes(id)) continue;
     const policyIds = token.policyIds.filter((other) => other !== id);
@@ -50,23 +99,17 @@ export function applyPolicyDelete(change: Change, { id }: Body<'acl.policy.delet
   return {};
 }
 
-export function applyTokenPut(change: Change, { token, create }: Body<'acl.token.put'>): ApplyResult {
-  const { acl } = change.state;
-  removeExpired(acl, change.timeMs);
-  const before = acl.tokens.get(token.accessorId);
-  const error = tokenError(acl, token, before, create);
-  if (error !== null) return { error };
-  store(change, token, before);
-  return {};
-}
-
-/** As `applyTokenPut`, but a leader whose wall clock is ahead deletes no valid tokens. */
-export function applyTokenStore(change: Change, { token, create }: Body<'acl.token.store'>): ApplyResult {
+/** Also deletes tokens that have expired by both clocks, so that a leader whose wall clock is ahead deletes no valid ones. */
+function applyTokenPut(change: AclChange, { token, create }: WireBody<'acl.token.put'>): ApplyResult {
   const { acl, elapsedMs } = change.state;
   for (const row of [...acl.tokens.values()]) {
     if (row.expiresMs === null || row.expiresMs > change.timeMs) continue;
     const isReplaced = create && (row.accessorId === token.accessorId || row.secretHash === token.secretHash);
-    if (isReplaced || (row.expiresElapsedMs ?? 0) <= elapsedMs) removeToken(acl, row);
+    if (isReplaced || (row.expiresElapsedMs ?? 0) <= elapsedMs) {
+      removeToken(acl, row);
+      // The command can still be rejected.
+      change.markChanged('acl');
+    }
   }
   const before = acl.tokens.get(token.accessorId);
   const isExpired = (before?.expiresMs ?? Number.POSITIVE_INFINITY) <= change.timeMs;
@@ -111,7 +154,11 @@ function policyIdOf(acl: AclState, { id, name }: { id: string; name: string }): 
   return [...acl.policies.values()].find((policy) => policy.name === name)?.id;
 }
 
-function store({ state: { acl }, index, timeMs }: Change, input: TokenInput, before: AclToken | undefined) {
+function store(
+  { state: { acl }, index, timeMs }: AclChange,
+  input: TokenInput,
+  before: AclToken | undefined,
+) {
   const { secretHash, policies, expiresInMs, ...rest } = input;
   const policyIds = policies.map((link) => policyIdOf(acl, link)!);
   putToken(acl, {
@@ -127,13 +174,13 @@ function store({ state: { acl }, index, timeMs }: Change, input: TokenInput, bef
 }
 
 /** An unknown token is no error, as in Consul. */
-export function applyTokenDelete(change: Change, { accessorId }: Body<'acl.token.delete'>): ApplyResult {
+function applyTokenDelete(change: AclChange, { accessorId }: WireBody<'acl.token.delete'>): ApplyResult {
   const { acl } = change.state;
   if (accessorId === anonymousId) {
     return reject('BAD_REQUEST', 'Delete operation not permitted on the anonymous token');
   }
   const token = acl.tokens.get(accessorId);
-  if (token === undefined) return {};
+  if (token === undefined) return unchanged;
   removeToken(acl, token);
   acl.index = change.index;
   return {};
@@ -143,10 +190,10 @@ export function applyTokenDelete(change: Change, { accessorId }: Body<'acl.token
  * Creates the first token with the management policy. With the secret of a token that has this policy already, it changes nothing,
  * so that a configured secret can be bootstrapped at every start.
  */
-export function applyBootstrap(change: Change, { token, resetIndex }: Body<'acl.bootstrap'>): ApplyResult {
+function applyBootstrap(change: AclChange, { token, resetIndex }: WireBody<'acl.bootstrap'>): ApplyResult {
   const { acl } = change.state;
   const known = acl.tokens.get(acl.accessors.get(token.secretHash ?? '') ?? '');
-  if (known?.policyIds.includes(managementPolicyId) === true) return {};
+  if (known?.policyIds.includes(managementPolicyId) === true) return unchanged;
   if (acl.bootstrapIndex !== 0 && resetIndex !== acl.bootstrapIndex) {
     return reject(
       'PERMISSION_DENIED',
@@ -158,11 +205,4 @@ export function applyBootstrap(change: Change, { token, resetIndex }: Body<'acl.
   store(change, token, undefined);
   acl.bootstrapIndex = change.index;
   return {};
-}
-
-/** Expired tokens are useless at once; the rows are removed with the next change. */
-function removeExpired(acl: AclState, timeMs: number): void {
-  for (const token of [...acl.tokens.values()]) {
-    if (token.expiresMs !== null && token.expiresMs <= timeMs) removeToken(acl, token);
-  }
 }

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Silence } from '../../../../proto/schema/notify/silence.ts';
+import type { Silence } from '../../../proto/schema/notify/silence.ts';
 import {
   activeUntil,
   matchesTarget,
   RecurringSilences,
   statusOf,
-} from '../../../../server/notify/suppression/silences.ts';
+} from '../../../server/fsm/silence-match.ts';
 
 const hourMs = 3_600_000;
 const any = { node: '', service: '', check: '', tag: '', labels: {} };

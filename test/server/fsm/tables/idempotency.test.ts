@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { IdempotencyKeys } from '../../../server/fsm/idempotency.ts';
+import { IdempotencyKeys } from '../../../../server/fsm/tables/idempotency.ts';
 
 const hourMs = 60 * 60 * 1000;
 
 function outcomeAt(index: number) {
-  return { index, offset: 0, error: null, revision: 0, repairs: 0 };
+  return { index, offset: 0, error: null, kind: 'sync' };
 }
 
 function keep(sessions: IdempotencyKeys, key: string, elapsedMs: number): void {

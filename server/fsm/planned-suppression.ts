@@ -1,0 +1,91 @@
+/** Whether maintenance or a silence applies to a failure. The marks in the event log and notifications both follow from it. */
+import { labelsOf } from '../../proto/schema/check-labels.ts';
+import { nodeMaintenance, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
+import type { HealthEvent } from '../../proto/schema/event.ts';
+import type { Silence } from '../../proto/schema/notify/silence.ts';
+import { activeUntil, matchesTarget, type Target } from './silence-match.ts';
+import type { State } from './state.ts';
+
+export interface PlannedSuppression {
+  readonly kind: 'silence' | 'maintenance';
+  readonly reason: string;
+  /** Unix milliseconds; missing for maintenance. */
+  readonly untilMs?: number;
+}
+
+/** A node or a check. `name` is that of the check. */
+export type Named = Pick<Target, 'node' | 'service' | 'check' | 'labels'> & { readonly name: string };
+
+/** Not for the state machine, because it uses time zone data. `nowMs` is in Unix milliseconds. */
+export function plannedOf(state: Readonly<State>, alert: Named, nowMs: number): PlannedSuppression | null {
+  return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowMs));
+}
+
+/** Consul's maintenance mode of the node or of the service. */
+function maintenanceOf({ catalog }: Readonly<State>, { node, service }: Named): PlannedSuppression | null {
+  const ofNode = catalog.check(node, nodeMaintenance);
+  const ofService = service === '' ? undefined : catalog.check(node, serviceMaintenancePrefix + service);
+  const row = ofNode ?? ofService;
+  return row === undefined ? null : { kind: 'maintenance', reason: row.notes };
+}
+
+/** `endOf`: when a silence ends that applies now, Unix milliseconds; null if it does not apply. Of several, the one that ends last. */
+function silenceOf(
+  state: Readonly<State>,
+  alert: Named,
+  endOf: (silence: Silence) => number | null,
+): PlannedSuppression | null {
+  let found: PlannedSuppression | null = null;
+  let untilMs = 0;
+  const target = state.silences.size === 0 ? null : targetOf(state, alert);
+  for (const silence of target === null ? [] : state.silences.values()) {
+    // Times of recurring silences take longer to compute than patterns.
+    const endMs = matchesTarget(silence.match, target!) ? (endOf(silence) ?? 0) : 0;
+    if (endMs <= untilMs) continue;
+    untilMs = endMs;
+    found = { kind: 'silence', reason: `${silence.reason} (${silence.by})`, untilMs };
+  }
+  return found;
+}
+
+/**
+ * The mark of a failure in the event log, or null. The state machine calls it, so it must not use time zone data: `recurring` has the ids of
+ * the recurring silences that apply now.
+ */
+export function markOf(
+  state: Readonly<State>,
+  event: HealthEvent,
+  nowMs: number,
+  recurring: readonly string[],
+): string | null {
+  if (!isFailure(event)) return null;
+  const { Node: node, Service: service, Check: check } = event;
+  const row = state.catalog.check(node, check);
+  const alert = { node, service, check, name: row?.name ?? '', labels: labelsOf(row) };
+  const found =
+    maintenanceOf(state, alert) ??
+    silenceOf(state, alert, (silence) => {
+      if (silence.recurring === null) return activeUntil(silence, nowMs);
+      return recurring.includes(silence.id) ? Number.POSITIVE_INFINITY : null;
+    });
+  return found === null ? null : `${found.kind}: ${found.reason}`;
+}
+
+export function targetOf({ catalog }: Readonly<State>, alert: Named): Target {
+  const service = alert.service === '' ? undefined : catalog.service(alert.node, alert.service);
+  return {
+    node: alert.node,
+    service: alert.service,
+    serviceName: service?.name ?? '',
+    check: alert.check,
+    checkName: alert.name,
+    tags: service?.tags ?? [],
+    labels: { datacenter: catalog.node(alert.node)?.datacenter ?? '', ...alert.labels },
+  };
+}
+
+const failing: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
+
+function isFailure({ Kind, To }: HealthEvent): boolean {
+  return Kind === 'node.failed' || (Kind.startsWith('check.') && failing.has(To));
+}

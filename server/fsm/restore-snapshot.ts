@@ -1,0 +1,72 @@
+/** Validates a snapshot that an operator restores, and merges it into all tables. `tables/restore.ts` collects its pieces. */
+import { z } from 'zod';
+import { decode } from '../../proto/codec.ts';
+import { ExpectedError } from '../../proto/errors.ts';
+import type { Change } from './change.ts';
+import type { StateRecord } from './core-state.ts';
+import { formatProblem, recordKinds } from './snapshot.ts';
+import { type State, tables } from './state.ts';
+import { count } from './table.ts';
+
+/** The event log continues after a gap, because there are no events for the changed rows. All blocking queries return. */
+export function restoreSnapshot(change: Change<State>, saved: State): void {
+  const { state } = change;
+  const isSameLog = saved.events.logId === state.events.logId;
+  if (isSameLog) state.elapsedMs = Math.max(state.elapsedMs, saved.elapsedMs);
+  const shiftMs = isSameLog ? 0 : state.elapsedMs - saved.elapsedMs;
+  const context = { isSameLog, shiftMs, catalogBefore: state.catalog, offsetBefore: state.events.last };
+  // Offsets that this log had used before it lost its newest events are not used again.
+  change.skip((isSameLog ? saved : state).events.last, 'a snapshot was restored: read the catalog again');
+  for (const table of tables) table.restore?.(change, saved, context);
+  state.catalog.indexes.changeAll(change.index);
+}
+
+/** False for records that describe only the running cluster. */
+export function isRestored([kind]: StateRecord): boolean {
+  const known = recordKinds.get(kind);
+  return known?.table.restore !== null && known?.definition.isRestored !== false;
+}
+
+/**
+ * Validates records before they enter the Raft log, because every server must be able to apply them. Omits records that are not
+ * restored. `level` is the command level of the cluster. Throws BAD_REQUEST.
+ */
+export function recordsIn(number: number, bytes: Uint8Array, level: number): StateRecord[] {
+  const records = decode(bytes);
+  if (!Array.isArray(records) || records.length === 0) throw unreadable(number, 'expected a list of records');
+  for (const [at, record] of records.entries()) {
+    const [kind, row] = Array.isArray(record) ? record : [];
+    if ((kind === 'head') !== (number === 1 && at === 0))
+      throw unreadable(number, 'the header must be the first record');
+    const problem = kind === 'head' ? headProblem(row, level) : rowProblem(kind, row);
+    if (problem !== null) throw unreadable(number, problem.slice(0, 300));
+  }
+  return (records as StateRecord[]).filter(isRestored);
+}
+
+const head = z.object({
+  format: count,
+  index: count,
+  term: count,
+  level: count,
+  elapsedMs: count,
+  events: z.object({ logId: z.string(), first: count, last: count, timeMs: z.number() }),
+});
+
+function headProblem(row: unknown, clusterLevel: number): string | null {
+  const { data, error } = head.safeParse(row);
+  if (error !== undefined) return z.prettifyError(error);
+  const tooNew = `it needs command level ${data.level}, but the cluster uses level ${clusterLevel}: upgrade all servers first`;
+  return formatProblem(data.format) ?? (data.level > clusterLevel ? tooNew : null);
+}
+
+function rowProblem(kind: string, row: unknown): string | null {
+  const known = recordKinds.get(kind);
+  if (known === undefined) return `unknown record kind ${JSON.stringify(kind)}`;
+  const { error } = known.definition.schema.safeParse(row);
+  return error === undefined ? null : z.prettifyError(error);
+}
+
+function unreadable(number: number, what: string): ExpectedError {
+  return new ExpectedError('BAD_REQUEST', `piece ${number} of the snapshot cannot be restored: ${what}`);
+}

@@ -1,0 +1,81 @@
+/** Who has acknowledged which failure. An acknowledged failure is not repeated or escalated. */
+import { z } from 'zod';
+import type { Change } from '../change.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { count, defineTable } from '../table.ts';
+
+const acknowledgement = z.object({
+  /** '' for a check or node. */
+  incident: z.string(),
+  node: z.string(),
+  check: z.string(),
+  by: z.string(),
+  /** Unix milliseconds. */
+  atMs: z.number(),
+  /** Last offset of the event log at that time. A later failure is a new one, and is notified. */
+  offset: count,
+});
+export type Acknowledgement = Readonly<z.infer<typeof acknowledgement>>;
+
+/** What was acknowledged: an incident, or a check of a node (the node itself if `check` is ''). */
+export type AckTarget = Pick<Acknowledgement, 'incident' | 'node' | 'check'>;
+
+export interface AcknowledgementsState {
+  /** By `ackKey`, oldest first. */
+  acknowledgements: Map<string, Acknowledgement>;
+}
+
+export const acknowledgementsTable = defineTable({
+  name: 'acknowledgements',
+  empty: (): AcknowledgementsState => ({ acknowledgements: new Map() }),
+  records: {
+    acknowledgement: {
+      schema: acknowledgement,
+      save: ({ acknowledgements }) => acknowledgements.values(),
+      load: ({ acknowledgements }, row) => acknowledgements.set(ackKey(row), row),
+    },
+  },
+  /** Offsets of another log say nothing about the failures of this one. */
+  restore({ state }, saved, { isSameLog }) {
+    if (isSameLog) state.acknowledgements = new Map([...saved.acknowledgements, ...state.acknowledgements]);
+  },
+  commands: {
+    'notify.acknowledge': { level: 1, version: 1, apply: applyAcknowledge },
+  },
+});
+
+export function ackKey({ incident, node, check }: AckTarget): string {
+  return incident === '' ? JSON.stringify([node, check]) : incident;
+}
+
+/** With more, the oldest is forgotten and its failure may be notified again. */
+export const acknowledgementsMax = 2_000;
+
+function applyAcknowledge(
+  change: Change<AcknowledgementsState>,
+  body: AckTarget & { by: string },
+): ApplyResult {
+  const { acknowledgements, events } = change.state;
+  const { incident, node, check, by } = body;
+  const key = ackKey(body);
+  const known = acknowledgements.get(key);
+  // The command was repeated.
+  if (known?.by === by && known.offset === events.last) return unchanged;
+  const row = change.catalog.check(node, check);
+  change.emit({
+    Kind: 'incident.acknowledged',
+    Node: node,
+    Service: row?.serviceId ?? '',
+    ServiceName: row?.serviceName ?? '',
+    Check: check,
+    Output: `taken by ${by}`,
+    Cause: 'operator',
+    Evidence: { Incident: incident, By: by },
+  });
+  // The newest is the last one.
+  acknowledgements.delete(key);
+  acknowledgements.set(key, { incident, node, check, by, atMs: change.timeMs, offset: events.last });
+  const [oldest] = acknowledgements.keys();
+  if (acknowledgements.size > acknowledgementsMax) acknowledgements.delete(oldest!);
+  return {};
+}

@@ -1,0 +1,47 @@
+/** The settings of autopilot that an operator has stored. */
+import { z } from 'zod';
+import { type AutopilotConfig, autopilotConfig } from '../../../proto/schema/command.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, reject } from '../outcome.ts';
+import { count, defineTable } from '../table.ts';
+
+const storedConfig = z.object({ config: autopilotConfig, createIndex: count, modifyIndex: count });
+
+export interface AutopilotState {
+  /** Null while no operator has set it. */
+  autopilot: Readonly<z.infer<typeof storedConfig>> | null;
+}
+
+export const autopilotTable = defineTable({
+  name: 'autopilot',
+  empty: (): AutopilotState => ({ autopilot: null }),
+  records: {
+    autopilot: {
+      schema: storedConfig,
+      save: ({ autopilot }) => (autopilot === null ? [] : [autopilot]),
+      load(state, row) {
+        state.autopilot = row;
+      },
+    },
+  },
+  restore({ state, index }, { autopilot }) {
+    if (autopilot !== null) state.autopilot = { ...autopilot, createIndex: index, modifyIndex: index };
+  },
+  commands: {
+    'autopilot.configure': { level: 1, version: 1, apply: applyAutopilotConfig },
+  },
+});
+
+/** With `ifIndex`, only if the configuration still has this index (0: it was never set). */
+function applyAutopilotConfig(
+  change: Change<AutopilotState>,
+  body: { config: AutopilotConfig; ifIndex: number | null },
+): ApplyResult {
+  const { state, index } = change;
+  if (body.ifIndex !== null && body.ifIndex !== (state.autopilot?.modifyIndex ?? 0)) {
+    return reject('INDEX_CHANGED', 'the autopilot configuration was changed in the meantime');
+  }
+  const createIndex = state.autopilot?.createIndex ?? index;
+  state.autopilot = { config: body.config, createIndex, modifyIndex: index };
+  return {};
+}

@@ -1,0 +1,88 @@
+/** Elections, banned servers and the command level of the running cluster. */
+import { z } from 'zod';
+import type { ServerId } from '../../../proto/raft.ts';
+import type { Change } from '../change.ts';
+import { checkLevel } from '../command-level.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { count, defineTable } from '../table.ts';
+
+export interface ClusterState {
+  /** Newest term with a `leader.elected` event. */
+  electedTerm: number;
+  /** Servers that an operator removed; autopilot does not add them again. Oldest first. */
+  readonly bannedServers: Set<ServerId>;
+}
+
+export const clusterTable = defineTable({
+  name: 'cluster',
+  empty: (): ClusterState => ({ electedTerm: 0, bannedServers: new Set() }),
+  records: {
+    electedTerm: {
+      schema: count,
+      save: ({ electedTerm }) => (electedTerm === 0 ? [] : [electedTerm]),
+      load(state, term) {
+        state.electedTerm = term;
+      },
+    },
+    banned: {
+      schema: z.string(),
+      save: ({ bannedServers }) => bannedServers,
+      load: ({ bannedServers }, id) => bannedServers.add(id),
+    },
+  },
+  restore: null,
+  commands: {
+    'leader.elected': { level: 1, version: 1, apply: applyLeaderElected },
+    'server.ban': { level: 1, version: 1, apply: applyBan },
+    'level.raise': { level: 1, version: 1, apply: applyLevelRaise },
+  },
+});
+
+export interface LeaderElected {
+  readonly node: string;
+  readonly nodeId: string;
+  readonly term: number;
+  /** Start of the period without a leader, at the earliest. Unix milliseconds of the new leader's clock. */
+  readonly leaderlessSinceMs?: number;
+}
+
+/** Emits one event per term, also when the leader proposes the command twice. */
+function applyLeaderElected(change: Change<ClusterState>, body: LeaderElected): ApplyResult {
+  if (body.term <= change.state.electedTerm) return unchanged;
+  change.state.electedTerm = body.term;
+  const life = change.catalog.node(body.node)?.life ?? 0;
+  const { leaderlessSinceMs: since } = body;
+  change.emit({
+    Kind: 'leader.elected',
+    Node: body.node,
+    Cause: 'raft',
+    Life: life,
+    Evidence: {
+      NodeId: body.nodeId,
+      Term: body.term,
+      ...(since !== undefined && { LeaderlessSince: new Date(since).toISOString() }),
+    },
+  });
+  return {};
+}
+
+/** When there are more, the oldest is deleted; autopilot would add that server again if it still ran. */
+const bannedMax = 1_000;
+
+function applyBan(
+  { state }: Change<ClusterState>,
+  { id, banned }: { id: ServerId; banned: boolean },
+): ApplyResult {
+  state.bannedServers.delete(id);
+  if (banned) state.bannedServers.add(id);
+  const [oldest] = state.bannedServers;
+  if (state.bannedServers.size > bannedMax && oldest !== undefined) state.bannedServers.delete(oldest);
+  return {};
+}
+
+/** All servers support commands of this level. */
+function applyLevelRaise({ state, index }: Change<ClusterState>, { level }: { level: number }): ApplyResult {
+  checkLevel(level, `Raft log entry ${index}`);
+  state.level = Math.max(state.level, level);
+  return {};
+}

@@ -1,0 +1,55 @@
+/** The offsets that subscribers have acknowledged. */
+import { z } from 'zod';
+import { cursorName } from '../../../proto/schema/command.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { count, defineTable, sortedEntries } from '../table.ts';
+
+export interface CursorsState {
+  /** By name. */
+  readonly cursors: Map<string, number>;
+}
+
+export const cursorsTable = defineTable({
+  name: 'cursors',
+  empty: (): CursorsState => ({ cursors: new Map() }),
+  records: {
+    cursor: {
+      schema: z.tuple([cursorName, count]),
+      save: ({ cursors }) => sortedEntries(cursors),
+      load: ({ cursors }, row) => cursors.set(...row),
+    },
+  },
+  /** A cursor never moves back. One of another log moves to the end of this log, so that its subscriber gets the gap. */
+  restore({ state: { cursors } }, saved, { isSameLog, offsetBefore }) {
+    for (const [name, offset] of saved.cursors) {
+      const current = cursors.get(name);
+      cursors.set(name, isSameLog ? Math.max(offset, current ?? 0) : (current ?? offsetBefore));
+    }
+  },
+  commands: {
+    'cursor.put': { level: 1, version: 1, apply: applyCursorPut },
+    'cursor.remove': { level: 1, version: 1, apply: applyCursorRemove },
+  },
+});
+
+/** Further cursors are rejected. */
+const cursorsMax = 10_000;
+
+/** A cursor never moves back, so a late acknowledgement has no effect. */
+function applyCursorPut(change: Change<CursorsState>, body: { name: string; offset: number }): ApplyResult {
+  const { cursors, events } = change.state;
+  const known = cursors.get(body.name);
+  if (known === undefined && cursors.size >= cursorsMax) {
+    return reject('BUSY', `too many cursors (limit ${cursorsMax}): remove one first`);
+  }
+  if (body.offset > events.last) {
+    return reject('OFFSET_FUTURE', `offset ${body.offset} is after the last event, ${events.last}`);
+  }
+  cursors.set(body.name, Math.max(known ?? 0, body.offset));
+  return {};
+}
+
+function applyCursorRemove(change: Change<CursorsState>, body: { name: string }): ApplyResult {
+  return change.state.cursors.delete(body.name) ? {} : unchanged;
+}

@@ -1,0 +1,35 @@
+/** Commands that trim the event log or skip offsets. The offsets are in `StateHead`, because every table can emit events. */
+
+import type { Change } from '../change.ts';
+import { nextOffsetAfterGap } from '../offset-gaps.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { defineTable } from '../table.ts';
+
+export const eventsTable = defineTable({
+  name: 'events',
+  empty: () => ({}),
+  records: {},
+  restore: null,
+  commands: {
+    'events.trim': { level: 1, version: 1, apply: applyTrim },
+    'events.skip': { level: 1, version: 1, apply: applySkip },
+  },
+});
+
+/** Removes the events before `firstKept`. The first offset only rises, at most to the end of the log. */
+function applyTrim(change: Change, body: { firstKept: number }): ApplyResult {
+  const { events } = change.state;
+  const first = nextOffsetAfterGap(events.gaps, Math.min(body.firstKept, events.last + 1));
+  if (first <= events.first) return unchanged;
+  events.first = first;
+  events.gaps = events.gaps.filter(({ to }) => to >= first);
+  events.hours = events.hours.filter(({ offset }) => offset >= first);
+  change.trimmedTo = first;
+  return {};
+}
+
+/** Skips offsets that lost servers may have used: see `recover-quorum.ts`. */
+function applySkip(change: Change, body: { to: number; reason: string }): ApplyResult {
+  if (body.to > change.state.events.last) change.skip(body.to, body.reason);
+  return {};
+}

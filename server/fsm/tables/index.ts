@@ -1,0 +1,34 @@
+/** All tables. The state, the commands and the snapshot follow from this list. */
+
+import { acknowledgementsTable } from './acknowledgements.ts';
+import { aclTable } from './acl.ts';
+import { autopilotTable } from './autopilot.ts';
+import { catalogTable } from './catalog.ts';
+import { clusterTable } from './cluster.ts';
+import { cursorsTable } from './cursors.ts';
+import { eventsTable } from './events.ts';
+import { idempotencyTable } from './idempotency.ts';
+import { linkKeyTable } from './link-key.ts';
+import { nodeExitsTable } from './node-exits.ts';
+import { notifyTable } from './notify.ts';
+import { outagesTable } from './outages.ts';
+import { restoreTable } from './restore.ts';
+import { silencesTable } from './silences.ts';
+
+/** Tables are saved, are restored and get events in this order. */
+export const tableList = [
+  catalogTable,
+  nodeExitsTable,
+  eventsTable,
+  cursorsTable,
+  idempotencyTable,
+  clusterTable,
+  autopilotTable,
+  aclTable,
+  silencesTable,
+  acknowledgementsTable,
+  outagesTable,
+  notifyTable,
+  linkKeyTable,
+  restoreTable,
+] as const;

@@ -1,0 +1,95 @@
+/** How each node last failed or left. Late evidence refers to it, and the node is reaped some time after it. */
+import { z } from 'zod';
+import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { count, defineTable, sortedEntries } from '../table.ts';
+
+const nodeExit = z.object({
+  life: count,
+  /** Offset of the `node.failed` or `node.left` event. */
+  offset: count,
+  /** Time of the cluster in milliseconds. */
+  elapsedMs: z.number(),
+  /** Unix milliseconds of this exit and earlier ones, newest first, so that an absence that is reported late is not recorded twice. */
+  endedMs: z.array(z.number()).readonly(),
+});
+export type NodeExit = Readonly<z.infer<typeof nodeExit>>;
+
+export interface NodeExitsState {
+  /** By node name. */
+  nodeExits: Map<string, NodeExit>;
+}
+
+export const nodeExitsTable = defineTable({
+  name: 'nodeExits',
+  empty: (): NodeExitsState => ({ nodeExits: new Map() }),
+  records: {
+    nodeExit: {
+      schema: z.tuple([z.string(), nodeExit]),
+      save: ({ nodeExits }) => sortedEntries(nodeExits),
+      load: ({ nodeExits }, row) => nodeExits.set(...row),
+    },
+  },
+  restore({ state }, saved, { isSameLog, shiftMs, catalogBefore }) {
+    // As in the catalog, agents that the cluster knows keep their rows.
+    const isKept = (node: string) => catalogBefore.node(node)?.external === false;
+    state.nodeExits = new Map([...state.nodeExits].filter(([node]) => isKept(node)));
+    for (const [node, exit] of saved.nodeExits) {
+      if (isKept(node)) continue;
+      const offset = isSameLog ? exit.offset : 0;
+      state.nodeExits.set(node, { ...exit, offset, elapsedMs: exit.elapsedMs + shiftMs });
+    }
+  },
+  commands: {
+    'node.evidence': { level: 1, version: 1, apply: applyNodeEvidence },
+  },
+  onEvent: ({ state }, { Kind, Node }) => Kind === 'node.reaped' && state.nodeExits.delete(Node),
+});
+
+/** Observers can notice the same failure this far apart, in milliseconds. */
+const spreadMs = 6_000;
+/** Number of exits per node whose times are stored. */
+const endsMax = 16;
+
+/** Whether the event log already has an exit of this node between the two times, in Unix milliseconds of the leader's clock. */
+export function isExitRecorded(
+  { nodeExits }: NodeExitsState,
+  node: string,
+  { goneMs, returnedMs }: { readonly goneMs: number; readonly returnedMs: number },
+): boolean {
+  const endedMs = nodeExits.get(node)?.endedMs ?? [];
+  return endedMs.some((timeMs) => timeMs >= goneMs - spreadMs && timeMs <= returnedMs + spreadMs);
+}
+
+/** Stores how the node failed or left. `timeMs` is in Unix milliseconds. */
+export function recordExit(
+  change: Change<NodeExitsState>,
+  { life, name }: NodeRow,
+  offset: number,
+  timeMs: number,
+): void {
+  const { state } = change;
+  const earlierMs = state.nodeExits.get(name)?.endedMs ?? [];
+  const endedMs = [timeMs, ...earlierMs].slice(0, endsMax);
+  state.nodeExits.set(name, { life, offset, elapsedMs: state.elapsedMs, endedMs });
+  change.markChanged(nodeExitsTable.name);
+}
+
+/** Evidence that arrived after `node.failed`. */
+function applyNodeEvidence(
+  change: Change<NodeExitsState>,
+  body: { node: string; life: number; evidence: HealthEvent['Evidence'] },
+): ApplyResult {
+  const exit = change.state.nodeExits.get(body.node);
+  if (exit?.life !== body.life) return unchanged;
+  change.emit({
+    Kind: 'node.evidence',
+    Node: body.node,
+    Evidence: body.evidence,
+    Ref: exit.offset,
+    Life: body.life,
+  });
+  return unchanged;
+}

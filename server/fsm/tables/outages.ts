@@ -1,0 +1,83 @@
+/** Outages of a large share of a datacenter or tag, as `server/notify/suppression/outage-guard.ts` detects them. */
+import { z } from 'zod';
+import type { Change } from '../change.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { count, defineTable } from '../table.ts';
+
+/** `datacenter NAME` or `tag NAME`. */
+export type OutageScope = string;
+
+const outage = z.object({
+  scope: z.string(),
+  /** Unix milliseconds. */
+  startMs: z.number(),
+  /** Failures from this time on belong to it: `startMs` minus `withinMs`. */
+  sinceMs: z.number(),
+  /** Offset of its event. */
+  offset: count,
+  /** At its start. */
+  failing: count,
+  total: count,
+});
+export type Outage = Readonly<z.infer<typeof outage>>;
+
+export interface OutagesState {
+  /** Those that last now. */
+  readonly outages: Map<OutageScope, Outage>;
+}
+
+export const outagesTable = defineTable({
+  name: 'outages',
+  empty: (): OutagesState => ({ outages: new Map() }),
+  records: {
+    outage: {
+      schema: outage,
+      save: ({ outages }) => outages.values(),
+      load: ({ outages }, row) => outages.set(row.scope, row),
+    },
+  },
+  restore: null,
+  commands: {
+    'outage.begin': { level: 1, version: 1, apply: applyOutageBegin },
+    'outage.end': { level: 1, version: 1, apply: applyOutageEnd },
+  },
+});
+
+/** Further ones wait until one ends. */
+export const outagesMax = 10;
+
+type Counts = Pick<Outage, 'scope' | 'failing' | 'total'>;
+
+/** `members`: names of the nodes that have failed within `withinMs`. */
+function applyOutageBegin(
+  change: Change<OutagesState>,
+  body: Counts & { members: string[]; withinMs: number },
+): ApplyResult {
+  const { outages } = change.state;
+  const { scope, failing, total, members, withinMs } = body;
+  if (outages.has(scope) || outages.size >= outagesMax) return unchanged;
+  const startMs = change.timeMs;
+  const offset = change.emit({
+    Kind: 'outage.started',
+    To: 'outage',
+    Output: `${scope}: ${failing} of ${total} nodes have failed within ${Math.round(withinMs / 1_000)} s`,
+    Evidence: { Scope: scope, Failing: failing, Total: total, Members: members },
+  });
+  outages.set(scope, { scope, startMs, sinceMs: startMs - withinMs, offset, failing, total });
+  return {};
+}
+
+function applyOutageEnd(change: Change<OutagesState>, { scope, failing, total }: Counts): ApplyResult {
+  const { outages } = change.state;
+  const outage = outages.get(scope);
+  if (outage === undefined) return unchanged;
+  outages.delete(scope);
+  change.emit({
+    Kind: 'outage.ended',
+    From: 'outage',
+    Output: `${scope}: ${failing} of ${total} nodes still fail`,
+    Evidence: { Scope: scope, Failing: failing, Total: total },
+    Ref: outage.offset,
+  });
+  return {};
+}

@@ -1,0 +1,127 @@
+/**
+ * Restores a snapshot through the Raft log, in pieces. The last command merges it into all tables:
+ *
+ *     begin ──▶ piece 1 ──▶ piece 2 ──▶ … ──▶ finish
+ *
+ * The received records are part of the state, so that a restore survives a new leader, a restart and a snapshot. There is one
+ * restore at a time: a new `begin` replaces an unfinished one, and an idle one is deleted.
+ */
+import { z } from 'zod';
+import { assert } from '../../../proto/assert.ts';
+import { decode } from '../../../proto/codec.ts';
+import type { Change } from '../change.ts';
+import type { StateHead, StateRecord } from '../core-state.ts';
+import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { count, defineTable } from '../table.ts';
+
+export interface PendingRestore {
+  readonly id: string;
+  /** Number of pieces received. */
+  pieces: number;
+  /** Time of the cluster at the newest piece, in milliseconds. */
+  elapsedMs: number;
+  readonly records: StateRecord[];
+}
+
+export interface RestoreState {
+  pendingRestore: PendingRestore | null;
+  /** Id of the last completed restore; '' before the first. */
+  lastRestoreId: string;
+}
+
+export const restoreTable = defineTable({
+  name: 'restore',
+  empty: (): RestoreState => ({ pendingRestore: null, lastRestoreId: '' }),
+  records: {
+    restored: {
+      schema: z.string(),
+      save: ({ lastRestoreId }) => (lastRestoreId === '' ? [] : [lastRestoreId]),
+      load(state, id) {
+        state.lastRestoreId = id;
+      },
+    },
+    restoring: {
+      schema: z.object({ id: z.string(), pieces: count, elapsedMs: count }),
+      save({ pendingRestore }) {
+        if (pendingRestore === null) return [];
+        const { id, pieces, elapsedMs } = pendingRestore;
+        return [{ id, pieces, elapsedMs }];
+      },
+      load(state, row) {
+        state.pendingRestore = { ...row, records: [] };
+      },
+    },
+    staged: {
+      schema: z.custom<StateRecord>(Array.isArray),
+      save: ({ pendingRestore }) => pendingRestore?.records ?? [],
+      load({ pendingRestore }, record) {
+        assert(pendingRestore !== null, 'a staged record belongs to a restore');
+        pendingRestore.records.push(record);
+      },
+    },
+  },
+  restore: null,
+  commands: {
+    'restore.begin': { level: 1, version: 1, apply: applyRestoreBegin },
+    'restore.piece': { level: 1, version: 1, apply: applyRestorePiece },
+    'restore.finish': { level: 1, version: 1, apply: applyRestoreFinish },
+  },
+});
+
+/** An unfinished restore is deleted after this time without a new piece. */
+export const restoreIdleMs = 10 * 60 * 1000;
+
+/** A repeated `begin` with the same id changes nothing. */
+function applyRestoreBegin({ state }: Change<RestoreState>, { id }: { id: string }): ApplyResult {
+  if (state.pendingRestore?.id === id || state.lastRestoreId === id) return unchanged;
+  state.pendingRestore = { id, pieces: 0, elapsedMs: state.elapsedMs, records: [] };
+  return {};
+}
+
+/** Pieces arrive in order, numbered from 1; repeated ones are ignored. */
+function applyRestorePiece(
+  { state }: Change<RestoreState>,
+  body: { id: string; number: number; records: Uint8Array },
+): ApplyResult {
+  const { pendingRestore } = state;
+  if (state.lastRestoreId === body.id) return unchanged;
+  if (pendingRestore?.id !== body.id) return abandoned;
+  if (body.number > pendingRestore.pieces + 1) {
+    return reject('BAD_REQUEST', `piece ${pendingRestore.pieces + 1} of the snapshot is missing`);
+  }
+  if (body.number <= pendingRestore.pieces) return unchanged;
+  for (const record of decode(body.records) as StateRecord[]) pendingRestore.records.push(record);
+  pendingRestore.pieces = body.number;
+  pendingRestore.elapsedMs = state.elapsedMs;
+  return {};
+}
+
+/** Rejected unless all pieces have arrived. */
+function applyRestoreFinish(change: Change<RestoreState>, body: { id: string; pieces: number }): ApplyResult {
+  const { state } = change;
+  if (state.lastRestoreId === body.id) return unchanged;
+  const { pendingRestore } = state;
+  if (pendingRestore?.id !== body.id) return abandoned;
+  if (pendingRestore.pieces !== body.pieces || pendingRestore.records.length === 0) {
+    return reject(
+      'BAD_REQUEST',
+      `only ${pendingRestore.pieces} of ${body.pieces} pieces of the snapshot have arrived`,
+    );
+  }
+  change.restored = pendingRestore.records;
+  state.pendingRestore = null;
+  state.lastRestoreId = body.id;
+  return {};
+}
+
+/** Called with each command, so that all servers delete an idle restore at the same entry. */
+export function forgetIdleRestore(state: StateHead & RestoreState): void {
+  const { pendingRestore, elapsedMs } = state;
+  if (pendingRestore !== null && elapsedMs - pendingRestore.elapsedMs > restoreIdleMs)
+    state.pendingRestore = null;
+}
+
+const abandoned = reject(
+  'NOT_FOUND',
+  'this restore has expired or was replaced by another one: start it again',
+);

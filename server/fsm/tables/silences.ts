@@ -1,0 +1,62 @@
+/** Silences of notifications. Ended ones stay in the table until their place is needed. */
+import {
+  type Silence,
+  type SilenceDraft,
+  silence,
+  silencesMax,
+} from '../../../proto/schema/notify/silence.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { defineTable } from '../table.ts';
+
+export interface SilencesState {
+  /** By id, oldest first. Commands replace it as a whole. */
+  silences: Map<string, Silence>;
+}
+
+export const silencesTable = defineTable({
+  name: 'silences',
+  empty: (): SilencesState => ({ silences: new Map() }),
+  records: {
+    silence: {
+      schema: silence,
+      save: ({ silences }) => silences.values(),
+      load: ({ silences }, row) => silences.set(row.id, row),
+    },
+  },
+  /** Of two silences with the same id, the current one stays. */
+  restore({ state }, saved) {
+    state.silences = new Map([...saved.silences, ...state.silences]);
+  },
+  commands: {
+    'silence.put': { level: 1, version: 1, apply: applySilencePut },
+    'silence.remove': { level: 1, version: 1, apply: applySilenceRemove },
+  },
+});
+
+/** Adds a silence, or replaces the one with this id. */
+function applySilencePut(change: Change<SilencesState>, { silence }: { silence: SilenceDraft }): ApplyResult {
+  const silences = new Map(change.state.silences);
+  if (!silences.has(silence.id) && silences.size >= silencesMax) {
+    const ended = [...silences.values()].find((each) => lastEnd(each) <= change.timeMs);
+    if (ended === undefined) {
+      return reject('BUSY', `too many silences (limit ${silencesMax}): remove one first`);
+    }
+    silences.delete(ended.id);
+  }
+  silences.set(silence.id, { ...silence, startMs: silence.startMs ?? Math.floor(change.timeMs) });
+  change.state.silences = silences;
+  return {};
+}
+
+function applySilenceRemove(change: Change<SilencesState>, { id }: { id: string }): ApplyResult {
+  const silences = new Map(change.state.silences);
+  if (!silences.delete(id)) return unchanged;
+  change.state.silences = silences;
+  return {};
+}
+
+/** Without the cron expression: servers with different time zone data would otherwise remove different silences. */
+function lastEnd({ startMs, durationMs, recurring }: Silence): number {
+  return (recurring === null ? startMs : (recurring.endMs ?? Number.POSITIVE_INFINITY)) + durationMs;
+}
