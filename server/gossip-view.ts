@@ -43,6 +43,8 @@ export interface GossipView {
   ask(names: readonly string[]): Promise<readonly MemberReport[]>;
   /** Returns a function that unsubscribes. */
   onChange(listener: (change: GossipChange) => void): () => void;
+  /** An unverified event says that the main thread of this node is blocked. Returns a function that unsubscribes. */
+  onStallHint(listener: (node: string) => void): () => void;
 }
 
 /** Whether the agent runs. A leaving member still runs, and may even stay. */

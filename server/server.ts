@@ -312,6 +312,7 @@ export class Server {
         notify: this.#ports.notify ?? noNotifications,
         commandLevel: this.#commandLevel,
         rpc,
+        pingAgent: (node) => this.localRpc().call('agent.output', { node, checks: [] }),
       },
       config,
     );

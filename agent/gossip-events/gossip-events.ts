@@ -14,6 +14,8 @@ export interface GossipEventsPorts {
   readonly node: string;
   readonly membership: Pick<GossipMembership, keyof Membership | 'onQuery'>;
   readonly state: LocalState;
+  /** Every member reads gossip without a token, so with access control it carries no outputs of checks. */
+  readonly hasAccessControl: boolean;
 }
 
 export class GossipEvents {
@@ -22,7 +24,7 @@ export class GossipEvents {
   readonly checkEvents: CheckEventSender;
   readonly #unsubscribe: ReadonlyArray<() => void>;
 
-  constructor({ clock, node, membership, state }: GossipEventsPorts) {
+  constructor({ clock, node, membership, state, hasAccessControl }: GossipEventsPorts) {
     this.userEvents = new RecentUserEvents({ clock, node, services: () => state.ownServices() });
     this.localEvents = new LocalEvents(clock);
     this.checkEvents = new CheckEventSender({
@@ -41,7 +43,9 @@ export class GossipEvents {
       membership.onQuery(({ name, payload }) =>
         name === membersQuery ? answerMembers(membership, clock.wallMs(), payload) : null,
       ),
-      state.onStatusChange((change) => this.checkEvents.receive(change)),
+      state.onStatusChange((change) =>
+        this.checkEvents.receive(hasAccessControl ? { ...change, output: '' } : change),
+      ),
     ];
   }
 

@@ -5,27 +5,17 @@
 
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
-import type { OwnCheck } from '../../proto/schema/catalog.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import type { GossipThreadMessage } from '../gossip-runtime/thread-messages.ts';
-import type { LocalState } from '../local/local-state.ts';
-import { SelfCheck, selfCheckRow } from '../local/self-check.ts';
+import type { AgentChecks } from '../local/agent-checks.ts';
 
 type EventDraft = Extract<JournalDraft, { kind: 'event' }>;
 
-const stalled = { id: 'agent-stalled', name: 'agent was stalled' };
-/** An agent that cannot start because of its name may be restarted only every few minutes. */
-const nameConflictMs = 10 * 60_000;
 /** Shorter stalls of the gossip thread are normal on a busy host. */
 const stallWarningMs = 1_000;
 const observedAddressesMax = 16;
 /** Without encryption anybody can send false addresses, so this limits the log lines. */
 const observedAddressLogMs = 60_000;
-
-/** The critical check of an agent whose main thread is blocked. */
-export function stalledCheckRow(output: string): OwnCheck {
-  return selfCheckRow(stalled.id, stalled.name, output);
-}
 
 /** An address that this agent does not advertise, but from which a member receives its packets. */
 export interface ObservedAddress {
@@ -38,7 +28,8 @@ export interface ObservedAddress {
 export interface GossipThreadMessagesPorts {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly state: LocalState;
+  readonly checks: AgentChecks;
+  readonly hasAccessControl: boolean;
   record(draft: JournalDraft): void;
   /** A running agent with another node id has the name of this node: the agent must stop. */
   onNameTaken(message: string): void;
@@ -48,27 +39,13 @@ export class GossipThreadMessages {
   readonly #ports: GossipThreadMessagesPorts;
   readonly #observedAddresses = new Map<string, ObservedAddress>();
   #addressLoggedMs = Number.NEGATIVE_INFINITY;
-  readonly #stalled: SelfCheck;
-  readonly #nameConflict: SelfCheck;
 
   constructor(ports: GossipThreadMessagesPorts) {
     this.#ports = ports;
-    const { clock, state } = ports;
-    this.#stalled = new SelfCheck(clock, state, {
-      ...stalled,
-      criticalMs: 60_000,
-      passingOutput: 'the agent runs again',
-    });
-    this.#nameConflict = new SelfCheck(clock, state, {
-      id: 'agent-name-conflict',
-      name: 'another agent uses this node name',
-      criticalMs: nameConflictMs,
-      passingOutput: 'no other agent has used this node name for 10 minutes',
-    });
   }
 
   receive(message: GossipThreadMessage): void {
-    const { logger } = this.#ports;
+    const { logger, checks, hasAccessControl } = this.#ports;
     switch (message.kind) {
       case 'name-taken': {
         const { name, address, id } = message.other;
@@ -84,8 +61,12 @@ export class GossipThreadMessages {
           Address: address,
           Id: id,
         });
-        this.#nameConflict.report(
+        // Any member can claim a name without a token, and `critical` would remove the services of this node from DNS.
+        const severity = hasAccessControl ? 'warning' : 'critical';
+        checks.report(
+          'nameConflict',
           `an agent at ${address} also uses the node name ${name}, so its host is not monitored: give it another node_name`,
+          severity,
         );
         return;
       }
@@ -115,7 +96,7 @@ export class GossipThreadMessages {
         const text = `the main thread of this agent was blocked for ${(stallMs / 1000).toFixed(1)} s`;
         logger.warn(text);
         this.#record('agent.stalled', text, { StallMs: Math.round(stallMs) });
-        this.#stalled.report(text);
+        checks.report('stalled', text);
         return;
       }
       case 'disk':
@@ -127,11 +108,6 @@ export class GossipThreadMessages {
   /** Newest last. */
   observedAddresses(): ObservedAddress[] {
     return [...this.#observedAddresses.values()];
-  }
-
-  stop(): void {
-    this.#stalled.stop();
-    this.#nameConflict.stop();
   }
 
   /** Each member repeats this every few minutes; an address is logged once. */

@@ -8,7 +8,7 @@ import { resumedEvent, stalledEvent } from '../gossip-runtime/main-thread-watchd
 export interface StallEvent {
   readonly node: string;
   readonly kind: 'stalled' | 'resumed';
-  /** Message for the event log and the check output. */
+  /** Output of the local event. */
   readonly text: string;
 }
 

@@ -1,74 +1,63 @@
-/** Checks for problems of the agent itself. A check exists from the first problem on, and passes when the problem is solved. */
-import type { CheckRunner } from '../../checks/runner.ts';
-import type { CheckDefinition } from '../../proto/schema/definitions.ts';
+/** Built-in checks for problems of the agent itself. A check exists from the first problem on, and passes when the problem is solved. */
+import type { Clock, Timer } from '../../proto/host.ts';
+import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
 import type { LocalState } from './local-state.ts';
+import type { LocalCheck } from './types.ts';
 
-interface AgentCheckText {
-  readonly id: string;
-  readonly name: string;
-  readonly notes: string;
-  readonly type: string;
-  /** Output when the problem is solved. */
-  readonly passing: string;
-}
-
-export const configCheck: AgentCheckText = {
-  id: '_agent_config',
-  name: 'Agent configuration',
-  notes:
-    'Critical while the configuration files have errors. The agent continues with the last valid configuration.',
-  type: 'config',
-  passing: 'The configuration files are valid.',
+/** The output of each check when it passes. With `afterMs` it passes by itself, this long after the last report. */
+const recoveries = {
+  config: { output: 'The configuration files are valid.', afterMs: null },
+  disk: { output: 'The agent can write to data_dir.', afterMs: null },
+  stalled: { output: 'The agent runs again.', afterMs: 60_000 },
+  // An agent that cannot start because of its name may be restarted only every few minutes.
+  nameConflict: { output: 'No other agent has used this node name for 10 minutes.', afterMs: 10 * 60_000 },
 };
 
-export const diskCheck: AgentCheckText = {
-  id: '_agent_disk',
-  name: 'Agent disk',
-  notes:
-    'Critical while the agent cannot write to data_dir. It continues in memory, and a restart loses the changes since then.',
-  type: 'disk',
-  passing: 'The agent can write to data_dir.',
-};
+const outputLengthMax = 4_096;
 
-/** A TTL check that never expires. */
-const definition: Omit<CheckDefinition, 'id' | 'name' | 'notes'> = {
-  serviceId: '',
-  token: '',
-  initialStatus: null,
-  intervalMs: 0,
-  cron: null,
-  timeoutMs: 0,
-  retryIntervalMs: null,
-  recoveryIntervalMs: null,
-  recoveryIntervalMaxMs: null,
-  successBeforePassing: 1,
-  failuresBeforeWarning: 1,
-  failuresBeforeCritical: 1,
-  staleAfterIntervals: 0,
-  outputBytesMax: null,
-  deregisterServiceAfterMs: null,
-  spec: { type: 'ttl', ttlMs: Number.POSITIVE_INFINITY },
-};
+type AgentCheckName = keyof typeof recoveries;
+type LastReport = Pick<LocalCheck, 'output' | 'changedAtMs' | 'resultAtMs'>;
 
-export class AgentCheck {
+export class AgentChecks {
+  readonly #clock: Clock;
   readonly #state: LocalState;
-  readonly #runner: CheckRunner;
-  readonly #text: AgentCheckText;
+  /** By check id. */
+  readonly #reports = new Map<string, LastReport>();
+  readonly #recoveryTimers = new Map<string, Timer>();
 
-  constructor(state: LocalState, runner: CheckRunner, text: AgentCheckText) {
+  constructor(clock: Clock, state: LocalState) {
+    this.#clock = clock;
     this.#state = state;
-    this.#runner = runner;
-    this.#text = text;
   }
 
   /** `problem` null: it is solved. */
-  report(problem: string | null): void {
-    const { id, name, notes, type, passing } = this.#text;
-    if (problem === null && this.#runner.view(id) === undefined) return;
-    const row = { id, name, notes, type, serviceId: '', output: '', definition: {} };
-    this.#state.putCheck({ ...row, status: 'pending' });
-    this.#runner.put({ ...definition, id, name, notes });
-    if (problem === null) this.#runner.setStatus(id, 'passing', passing, 'operator');
-    else this.#runner.setStatus(id, 'critical', problem, 'operator');
+  report(name: AgentCheckName, problem: string | null, severity: 'warning' | 'critical' = 'critical'): void {
+    const check = builtInChecks[name];
+    const { id } = check;
+    const recovery = recoveries[name];
+    const before = this.#reports.get(id);
+    if (problem === null && before === undefined) return;
+    const status = problem === null ? 'passing' : severity;
+    const output = (problem ?? recovery.output).slice(0, outputLengthMax);
+    const nowMs = this.#clock.wallMs();
+    const isSame = before !== undefined && this.#state.check(id)?.status === status;
+    this.#reports.set(id, { output, resultAtMs: nowMs, changedAtMs: isSame ? before.changedAtMs : nowMs });
+    // Only a change of status is also sent by gossip. But `pending` must not replace a status that the leader has written.
+    const isShared = check.writers.length > 1;
+    this.#state.putCheck(isShared ? builtInRow(check, status, output) : builtInRow(check, 'pending', ''));
+    this.#state.changeStatus(id, status, output, 'check');
+    this.#recoveryTimers.get(id)?.cancel();
+    if (problem === null || recovery.afterMs === null) return;
+    const timer = this.#clock.after(recovery.afterMs, () => this.report(name, null));
+    this.#recoveryTimers.set(id, timer);
+  }
+
+  /** Undefined for other checks, and when there was no report since the agent's start. */
+  lastReport(id: string): LastReport | undefined {
+    return this.#reports.get(id);
+  }
+
+  stop(): void {
+    for (const timer of this.#recoveryTimers.values()) timer.cancel();
   }
 }

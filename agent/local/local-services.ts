@@ -7,12 +7,14 @@ import type { CheckRunner } from '../../checks/runner.ts';
 import type { CheckResult } from '../../checks/types/check-type.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
+import { isMaintenanceId, isReservedCheckId, reservedIdText } from '../../proto/schema/built-in-checks.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';
 import { runsPrograms } from '../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { type DefinitionChange, diffDefinitions, type Registered } from '../config/reload/config-diff.ts';
+import { AgentChecks } from './agent-checks.ts';
 import { LocalAliases } from './alias-checks.ts';
 import type { LocalState } from './local-state.ts';
 import { Maintenance, type MaintenanceReasons } from './maintenance.ts';
@@ -46,10 +48,12 @@ export class LocalServices {
   readonly #removals: ServiceRemovals;
   readonly #maintenance: Maintenance;
   readonly values: ValueHistory;
+  readonly agentChecks: AgentChecks;
 
   constructor(ports: LocalServicesPorts) {
     this.#ports = ports;
     this.#maintenance = new Maintenance(ports.state, ports.maintenance);
+    this.agentChecks = new AgentChecks(ports.clock, ports.state);
     this.values = new ValueHistory(ports.clock);
     this.#runner = ports.makeRunner(
       (change) => this.#receiveChange(change),
@@ -97,6 +101,7 @@ export class LocalServices {
 
   async stop(): Promise<void> {
     this.#removals.stop();
+    this.agentChecks.stop();
     await this.#runner.stop();
   }
 
@@ -126,8 +131,9 @@ export class LocalServices {
     this.#putCheck(definition, 'api');
   }
 
-  /** Returns false if there is no such check. */
+  /** Returns false if there is no such check. Throws BAD_REQUEST for a built-in check. */
   deregisterCheck(id: string): boolean {
+    if (isReservedCheckId(id)) throw new ExpectedError('BAD_REQUEST', reservedIdText('check', id));
     this.#stopCheck(id);
     this.#ports.state.removeCheck(id);
     return this.#ports.registrations.removeCheck(id);
@@ -280,8 +286,9 @@ export class LocalServices {
     for (const { id } of state.ownServices()) {
       if (registrations.service(id) === undefined) state.removeService(id);
     }
-    for (const { id, type } of state.ownChecks()) {
-      if (type !== 'maintenance' && registrations.check(id) === undefined) state.removeCheck(id);
+    for (const { id } of state.ownChecks()) {
+      if (isMaintenanceId(id) || this.agentChecks.lastReport(id) !== undefined) continue;
+      if (registrations.check(id) === undefined) state.removeCheck(id);
     }
   }
 
@@ -299,6 +306,7 @@ export class LocalServices {
       restored: view?.restored ?? false,
       intervalMs: view?.definition.intervalMs ?? 0,
       timeoutMs: view?.definition.timeoutMs ?? 0,
+      ...this.agentChecks.lastReport(row.id),
     };
   }
 }

@@ -2,17 +2,13 @@
  * Maintenance mode of the node and of its services, as in Consul: a check that is critical until maintenance is disabled. It
  * survives restarts.
  */
-import { nodeMaintenance, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
+
+import { builtInChecks, builtInRow, isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { LocalState } from './local-state.ts';
 import type { StoredValue } from './registrations.ts';
 
 /** Reasons by service id; '' is the node. */
 export type MaintenanceReasons = Readonly<Record<string, string>>;
-
-const nodeReason =
-  'Maintenance mode is enabled for this node, but no reason was provided. This is a default message.';
-const serviceReason =
-  'Maintenance mode is enabled for this service, but no reason was provided. This is a default message.';
 
 export class Maintenance {
   readonly #state: LocalState;
@@ -25,19 +21,12 @@ export class Maintenance {
 
   /** `serviceId` null: the whole node. Unknown services are ignored. */
   set(serviceId: string | null, enable: boolean, reason: string): void {
-    const id = serviceId === null ? nodeMaintenance : serviceMaintenancePrefix + serviceId;
+    const check = serviceId === null ? builtInChecks.nodeMaintenance : builtInChecks.serviceMaintenance;
+    const id = check.id + (serviceId ?? '');
     if (serviceId !== null && this.#state.service(serviceId) === undefined) return;
     if (enable) {
-      this.#state.putCheck({
-        id,
-        name: serviceId === null ? 'Node Maintenance Mode' : 'Service Maintenance Mode',
-        notes: reason || (serviceId === null ? nodeReason : serviceReason),
-        status: 'critical',
-        output: '',
-        serviceId: serviceId ?? '',
-        type: 'maintenance',
-        definition: {},
-      });
+      const row = builtInRow(check, 'critical', '');
+      this.#state.putCheck({ ...row, id, notes: reason || check.notes, serviceId: serviceId ?? '' });
     } else {
       this.#state.removeCheck(id);
     }
@@ -58,7 +47,7 @@ export class Maintenance {
 
   /** Call this also after a service was removed. */
   save(): void {
-    const rows = this.#state.ownChecks().filter(({ type }) => type === 'maintenance');
+    const rows = this.#state.ownChecks().filter(({ id }) => isMaintenanceId(id));
     this.#stored.write(Object.fromEntries(rows.map(({ serviceId, notes }) => [serviceId, notes])));
   }
 }

@@ -59,7 +59,6 @@ export interface EmbeddedServer {
   hasLeader(): boolean;
   /** `currentConfig` has changed. */
   reload(): void;
-  isLeader(): boolean;
   /** Removes the server from the Raft configuration. Rejects with QUORUM when too few voters would remain. */
   leave(): Promise<void>;
 }

@@ -36,14 +36,15 @@ export async function startCluster(context: AgentContext, { local }: LocalParts)
   const { config, current, host, folder, identity, logger, running, onBug, onEnd } = context;
   const { nodeName, datacenter } = config;
   const { clock, random, disk, network, defer } = host;
+  const hasAccessControl = config.acl !== null;
   const messages = new GossipThreadMessages({
     clock,
     logger,
     record: local.record.bind(local),
-    state: local.state,
+    checks: local.services.agentChecks,
+    hasAccessControl,
     onNameTaken: (text) => onEnd(new Error(text)),
   });
-  running.onStop(() => messages.stop());
   const keyringPath = keyringPathOf(context);
   const rpcKeys = new RpcKeys((await loadKeyring(disk, keyringPath, context.keys)).keys);
   const keys = () => rpcKeys.current();
@@ -96,7 +97,13 @@ export async function startCluster(context: AgentContext, { local }: LocalParts)
   gossip.onChange(({ kind, member }) => logger.info(`member ${member.name} ${kind}`));
   savedServers.follow(gossip);
   const server = (await listening?.join(gossip)) ?? null;
-  const gossipEvents = new GossipEvents({ clock, node: nodeName, membership: gossip, state: local.state });
+  const gossipEvents = new GossipEvents({
+    clock,
+    node: nodeName,
+    membership: gossip,
+    state: local.state,
+    hasAccessControl,
+  });
   running.onStop(() => gossipEvents.stop());
 
   return { gossip, gossipEvents, messages, server, nodeId, savedServers, retryJoin, handlers, keys };

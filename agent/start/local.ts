@@ -5,7 +5,6 @@ import { checkTypes } from '../../checks/types/index.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { startTask } from '../../proto/tasks.ts';
 import { AgentTokens } from '../acl/agent-tokens.ts';
-import { AgentCheck, diskCheck } from '../local/agent-checks.ts';
 import { aliasChecksFromCatalog } from '../local/alias-checks.ts';
 import { reportClockJumps } from '../local/clock-jumps.ts';
 import { LocalRuntime } from '../local/local-runtime.ts';
@@ -53,8 +52,7 @@ export async function openLocal(context: AgentContext, rpc: () => Rpc): Promise<
 
 export function startChecks({ current, host }: AgentContext, { local }: LocalParts): void {
   local.start(current.config);
-  const diskProblem = new AgentCheck(local.state, local.services.runner, diskCheck);
-  host.onDiskProblem?.((problem) => diskProblem.report(problem));
+  host.onDiskProblem?.((problem) => local.services.agentChecks.report('disk', problem));
 }
 
 function makeCheckTypes({ checkHost, clock }: AgentHost, rpc: () => Rpc): CheckTypes {

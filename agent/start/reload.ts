@@ -2,7 +2,6 @@
 
 import type { AutoReload } from '../config/reload/auto-reload.ts';
 import { Reloader } from '../config/reload/reloader.ts';
-import { AgentCheck, configCheck } from '../local/agent-checks.ts';
 import type { Watches } from '../watches/watches.ts';
 import type { ClusterParts } from './cluster.ts';
 import type { AgentContext } from './context.ts';
@@ -14,7 +13,6 @@ export function makeReloader(
   watches: Watches,
   autoReload: AutoReload,
 ): Reloader {
-  const configProblem = new AgentCheck(local.state, local.services.runner, configCheck);
   return new Reloader({
     logger,
     read: readConfig,
@@ -28,6 +26,6 @@ export function makeReloader(
       if (difference.live.includes('notify')) server?.reload();
       return { items, ...difference };
     },
-    report: (problem) => configProblem.report(problem),
+    report: (problem) => local.services.agentChecks.report('config', problem),
   });
 }

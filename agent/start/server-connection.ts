@@ -1,7 +1,6 @@
 /** Connects this agent to the servers, and sends them what it knows. */
 
 import type { Rpc } from '../../proto/rpc.ts';
-import { StallReporter } from '../gossip-events/stall-reporter.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import { AbsenceReporter } from '../server-client/absence-reporter.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
@@ -66,9 +65,9 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
   return { rpc, pool, sync };
 }
 
-/** Reports failures and blocked agents, which this agent learns from gossip, to the servers. */
+/** Reports failures, which this agent learns from gossip, to the servers. */
 function reportOtherNodes(
-  { host: { clock }, logger, running }: AgentContext,
+  { host: { clock }, running }: AgentContext,
   gossip: GossipMembership,
   rpc: Rpc,
   server: EmbeddedServer | null,
@@ -76,6 +75,4 @@ function reportOtherNodes(
   const absences = new AbsenceReporter({ clock, rpc, isServer: server !== null });
   gossip.onChange((change) => absences.receive(change));
   running.onStop(() => absences.stop());
-  const stalls = new StallReporter({ rpc, logger, isLeader: () => server?.isLeader() === true });
-  gossip.onUserEvent((event) => stalls.receive(event));
 }

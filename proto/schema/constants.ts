@@ -41,6 +41,3 @@ export const consulServiceName = 'consul';
 /** Check id of a node's maintenance row; services have `_service_maintenance:ID`. */
 export const nodeMaintenance = '_node_maintenance';
 export const serviceMaintenancePrefix = '_service_maintenance:';
-
-/** Id of the check that the leader adds to a node whose agent does not sync. */
-export const agentSync = '_agent_sync';

@@ -36,6 +36,8 @@ export interface LeaderContext {
   elapsedMs(): number;
   membership(): Membership;
   rpc(server: ServerId): Rpc;
+  /** Rejects with TIMEOUT when the agent does not answer, and with NOT_FOUND when no server has a connection to it. */
+  pingAgent(node: string): Promise<unknown>;
   /** Rejects with an `ExpectedError` when this server is no longer the leader. */
   propose(body: CommandBody): Promise<unknown>;
   /** Resolves when a quorum has confirmed that this server is the leader. */

@@ -6,14 +6,10 @@
 import { setMaxListeners } from 'node:events';
 import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { isExpected, messageOf } from '../../proto/errors.ts';
-import type { Clock, Random } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
-import type { ServerId } from '../../proto/raft.ts';
-import type { Rpc } from '../../proto/rpc.ts';
 import type { Consensus } from '../consensus/consensus.ts';
-import type { GossipView } from '../gossip-view.ts';
-import { type NotifyPorts, NotifyTask } from '../notify/notify-task.ts';
+import { NotifyTask } from '../notify/notify-task.ts';
 import type { SoftState } from '../raft/ready.ts';
+import { AgentWatch } from './agent-watch.ts';
 import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import type { LeaderContext, LeaderTask, RetentionLimits } from './context.ts';
 import { CursorLeases } from './cursor-leases.ts';
@@ -25,7 +21,6 @@ import { watchOutages } from './outage-watch.ts';
 import { raiseCommandLevel } from './raise-command-level.ts';
 import { Reconcile, type ReconcileLimits } from './reconcile.ts';
 import { trimEvents } from './retention.ts';
-import { SyncWatch } from './sync-watch.ts';
 
 export interface LeaderTasksLimits {
   readonly reconcile?: Partial<ReconcileLimits>;
@@ -41,19 +36,22 @@ export interface ServerAclConfig {
   readonly initialManagement: string | null;
 }
 
-export interface LeaderTasksOptions {
-  readonly id: ServerId;
+export interface LeaderTasksOptions
+  extends Pick<
+    LeaderContext,
+    | 'id'
+    | 'datacenter'
+    | 'clock'
+    | 'random'
+    | 'logger'
+    | 'gossip'
+    | 'notify'
+    | 'commandLevel'
+    | 'rpc'
+    | 'pingAgent'
+  > {
   readonly name: string;
-  readonly datacenter: string;
   readonly consensus: Consensus;
-  readonly gossip: GossipView;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  readonly notify: NotifyPorts;
-  /** Highest command level that this server supports. */
-  readonly commandLevel: number;
-  rpc(server: ServerId): Rpc;
 }
 
 /** A new task is one more function in this list. */
@@ -69,7 +67,7 @@ const tasks: readonly LeaderTask[] = [
 /** Starts the tasks in each term as leader. Those that RPC methods call are objects, and are the public fields. */
 export class LeaderTasks {
   readonly reconcile: Reconcile;
-  readonly syncWatch: SyncWatch;
+  readonly agentWatch: AgentWatch;
   readonly absences: MissedAbsences;
   readonly autopilot: Autopilot;
   readonly cursors: CursorLeases;
@@ -98,7 +96,7 @@ export class LeaderTasks {
     this.#options = options;
     this.#leader = leader;
     this.reconcile = new Reconcile(leader, limits.reconcile);
-    this.syncWatch = new SyncWatch(leader);
+    this.agentWatch = new AgentWatch(leader);
     this.absences = new MissedAbsences(leader);
     this.autopilot = new Autopilot(
       {
@@ -142,8 +140,8 @@ export class LeaderTasks {
       if (signal.aborted) return;
       // After a restart, the newest command is the last proof of a leader. 0 when there is none.
       const lostMs = Math.round(this.#leaderLostMs ?? state().events.timeMs);
-      const { reconcile, syncWatch, absences, autopilot, cursors, notify } = this;
-      for (const task of [reconcile, syncWatch, absences, autopilot, cursors, notify]) task.start(signal);
+      const { reconcile, agentWatch, absences, autopilot, cursors, notify } = this;
+      for (const task of [reconcile, agentWatch, absences, autopilot, cursors, notify]) task.start(signal);
       for (const task of tasks) void task(this.#leader, signal);
       const election = { kind: 'leader.elected', v: 1, node: this.#options.name, nodeId: id, term } as const;
       await propose(lostMs > 0 ? { ...election, leaderlessSinceMs: lostMs } : election);

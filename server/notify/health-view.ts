@@ -1,8 +1,9 @@
 /** The catalog, as notifications need it. */
 
+import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
-import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
+import { serfHealth } from '../../proto/schema/constants.ts';
 import type { State } from '../fsm/state.ts';
 import type { Outage } from '../fsm/tables/outages.ts';
 import type { Subject } from './incidents/routing.ts';
@@ -108,7 +109,7 @@ function* problemsOf(state: Readonly<State>, row: NodeRow): Generator<Problem> {
 
 /** Rows for the state of the node and for maintenance, which are no checks. */
 function isSpecial(id: string): boolean {
-  return id === serfHealth || id === nodeMaintenance || id.startsWith(serviceMaintenancePrefix);
+  return id === serfHealth || isMaintenanceId(id);
 }
 
 function failedNode({ nodeExits, events }: Readonly<State>, { name }: NodeRow): Problem {

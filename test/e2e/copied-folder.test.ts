@@ -67,6 +67,6 @@ test('a copy with the same node name exits with an error, and the original gets 
   expect(copy.process.lines.at(-1)).toMatch(/the node name web-1 is in use by .*choose another node_name/);
   await fleet.until('the check is critical', async () => {
     const critical = await server.get<Array<{ Node: string; CheckID: string }>>('/v1/health/state/critical');
-    return critical?.some(({ Node, CheckID }) => Node === 'web-1' && CheckID === 'agent-name-conflict');
+    return critical?.some(({ Node, CheckID }) => Node === 'web-1' && CheckID === '_agent_name_conflict');
   });
 });

@@ -7,7 +7,7 @@ import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { LocalEvent } from '../../proto/schema/local-event.ts';
 import { freePorts, program, TestFleet, until } from './agents.ts';
 
-const blockedMs = 10_000;
+const blockedMs = 13_000;
 const block = `process.on('SIGUSR2', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${blockedMs}));`;
 
 let fleet: TestFleet;
@@ -43,7 +43,7 @@ test('an agent with a blocked main thread is reported by gossip and in the catal
     (await local()).find(({ Kind }) => Kind === 'agent.stalled'),
   );
   expect(stalled.Output).toMatch(/^the main thread of this agent has been blocked for \d+ s$/);
-  await until('the leader adds a check', async () => hasEvent(await log(), 'check.added', 'agent-stalled'));
+  await until('the leader adds a check', async () => hasEvent(await log(), 'check.added', '_agent_stalled'));
   expect(hasEvent(await log(), 'agent.stalled')).toBe(false);
 
   await until('it reports the stall itself when it runs again', async () =>
@@ -52,7 +52,7 @@ test('an agent with a blocked main thread is reported by gossip and in the catal
   // The catalog may get the check a moment after the event.
   await until('the catalog shows the check', async () => {
     const critical = await server!.get<Array<{ Node: string; CheckID: string }>>('/v1/health/state/critical');
-    return critical?.some(({ Node, CheckID }) => Node === 'web' && CheckID === 'agent-stalled');
+    return critical?.some(({ Node, CheckID }) => Node === 'web' && CheckID === '_agent_stalled');
   });
   expect(hasEvent(await log(), 'node.failed')).toBe(false);
   expect(hasEvent(await local(), 'node.failed')).toBe(false);

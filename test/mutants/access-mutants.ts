@@ -8,7 +8,48 @@ const callers: readonly Mutant[] = [];
 const reads: readonly Mutant[] = [];
 
 /** Reserved checks, and what gossip may cause and carry. */
-const checks: readonly Mutant[] = [];
+const checks: readonly Mutant[] = [
+  {
+    name: 'reserved-id-registered',
+    bug: 'a service token registers `_node_maintenance`',
+    test: 'test/agent/acl/built-in-checks.test.ts',
+    file: 'proto/schema/definitions/check.ts',
+    from: 'if (isReservedCheckId(id))',
+    to: 'if (false)',
+  },
+  {
+    name: 'reserved-id-without-node-write',
+    bug: 'a service token writes reserved ids to the catalog',
+    test: 'test/agent/acl/built-in-checks.test.ts',
+    file: 'server/catalog/reserved-writes.ts',
+    from: 'return isReservedServiceId(serviceId) || checkIds.some(isReservedCheckId);',
+    to: 'return false;',
+  },
+  {
+    name: 'forged-maintenance-type',
+    bug: 'any check may have the type `maintenance`',
+    test: 'test/server/fsm/commands/full-sync.test.ts',
+    file: 'proto/schema/built-in-checks.ts',
+    from: "type === 'maintenance' && !isMaintenanceId(id)",
+    to: 'false',
+  },
+  {
+    name: 'stall-not-verified',
+    bug: 'a gossip event writes a critical check',
+    test: 'test/server/leader/agent-watch.test.ts',
+    file: 'server/leader/agent-watch.ts',
+    from: '!isStalled || ',
+    to: '',
+  },
+  {
+    name: 'output-in-gossip',
+    bug: 'gossip carries outputs despite access control',
+    test: 'test/agent/acl/built-in-checks.test.ts',
+    file: 'agent/gossip-events/gossip-events.ts',
+    from: "{ ...change, output: '' }",
+    to: 'change',
+  },
+];
 
 /** The HTTP API. */
 const routes: readonly Mutant[] = [];

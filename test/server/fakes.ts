@@ -35,6 +35,10 @@ export class FakeGossip implements GossipView {
     return () => this.#listeners.delete(listener);
   }
 
+  onStallHint(): () => void {
+    return () => {};
+  }
+
   /** Adds or changes a member. By default, a new one is an alive client agent. */
   setMember(name: string, fields: Partial<GossipMember> = {}, evidence: unknown = null): void {
     const member: GossipMember = {

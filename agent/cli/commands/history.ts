@@ -1,7 +1,8 @@
 /** `rollcall history NODE|CHECK`: status over time, number of changes and uptime. */
 
 import { Command } from 'commander';
-import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
+import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { History } from '../../http/events/history.ts';
 import { apiOf, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
@@ -110,7 +111,7 @@ async function find(
 
 /** Checks that Consul has for gossip and maintenance. Their changes are node and maintenance events. */
 function hasNoEvents(check: string): boolean {
-  return check === serfHealth || check === nodeMaintenance || check.startsWith(serviceMaintenancePrefix);
+  return check === serfHealth || isMaintenanceId(check);
 }
 
 function unknown(name: string, known: ReadonlySet<string>, { since }: Options): Exit {

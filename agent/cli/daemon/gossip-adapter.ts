@@ -5,12 +5,14 @@ import type { MemberReport } from '../../../proto/schema/member-report.ts';
 import type { GossipChange, GossipMember, GossipView } from '../../../server/gossip-view.ts';
 import type { Member, Membership } from '../../gossip/membership.ts';
 import { queryMembers } from '../../gossip-events/member-reports.ts';
+import { decodeStallEvent } from '../../gossip-events/stall-event.ts';
 import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
 
 export class DeferredGossipView implements GossipView {
   readonly #random: Pick<Random, 'unit'>;
   #membership: Membership | null = null;
   readonly #listeners = new Set<(change: GossipChange) => void>();
+  readonly #stallListeners = new Set<(node: string) => void>();
 
   constructor(random: Pick<Random, 'unit'>) {
     this.#random = random;
@@ -20,6 +22,10 @@ export class DeferredGossipView implements GossipView {
     this.#membership = membership;
     membership.onChange(({ member, evidence }) => {
       for (const listener of this.#listeners) listener({ member: seen(member), evidence });
+    });
+    membership.onUserEvent((event) => {
+      const stall = decodeStallEvent(event);
+      if (stall?.kind === 'stalled') for (const listener of this.#stallListeners) listener(stall.node);
     });
   }
 
@@ -39,6 +45,11 @@ export class DeferredGossipView implements GossipView {
   onChange(listener: (change: GossipChange) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  onStallHint(listener: (node: string) => void): () => void {
+    this.#stallListeners.add(listener);
+    return () => this.#stallListeners.delete(listener);
   }
 }
 

@@ -198,7 +198,6 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
   return {
     rpc: server.localRpc(),
     address,
-    isLeader: () => server.consensus?.raftNode.isLeader === true,
     hasLeader: () => (server.consensus?.raftNode.softState.leader ?? null) !== null,
     raftStatus: () => raftStatus(server),
     leave: () => server.leave(),

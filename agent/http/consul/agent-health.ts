@@ -1,6 +1,7 @@
 /** `/v1/agent/health/service/…`: the health of a service on this host, for load balancers. */
+
+import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
-import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { LocalCheck } from '../../local/types.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
@@ -59,7 +60,7 @@ function healthOf(service: OwnService, context: RouteContext) {
 }
 
 function statusOf({ id, status }: LocalCheck, pending: PendingStatus): AggregatedStatus {
-  if (id === nodeMaintenance || id.startsWith(serviceMaintenancePrefix)) return 'maintenance';
+  if (isMaintenanceId(id)) return 'maintenance';
   const shown = consulStatus(status, pending);
   return shown === 'passing' || shown === 'warning' ? shown : 'critical';
 }

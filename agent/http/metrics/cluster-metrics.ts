@@ -1,7 +1,8 @@
 /** Metrics of the whole cluster. Only the leader has them, so that a sum over all agents is correct. */
 import { isExpected } from '../../../proto/errors.ts';
 import type { ReceiverStatus, Rpc } from '../../../proto/rpc.ts';
-import { checkStatuses, nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
+import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
+import { checkStatuses } from '../../../proto/schema/constants.ts';
 import type { NodeState } from '../../../proto/schema/status.ts';
 import type { HttpContext } from '../context.ts';
 import { countByState, counter, gauge, type Metric } from './metric.ts';
@@ -98,7 +99,7 @@ async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
 
 /** API clients may register any text as a status. */
 function statusLabel(checkId: string, status: string): string {
-  if (checkId === nodeMaintenance || checkId.startsWith(serviceMaintenancePrefix)) return 'maintenance';
+  if (isMaintenanceId(checkId)) return 'maintenance';
   return (checkStatuses as readonly string[]).includes(status) ? status : 'other';
 }
 

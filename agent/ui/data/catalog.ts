@@ -1,5 +1,6 @@
 /** The tables that the page shows: a snapshot of the catalog, which events keep up to date. */
 
+import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -98,7 +99,7 @@ export function maintenanceReason(node: Node, serviceId: string): string | undef
 }
 
 export function isMaintenance({ id }: { readonly id: string }): boolean {
-  return id === nodeMaintenance || id.startsWith(serviceMaintenancePrefix);
+  return isMaintenanceId(id);
 }
 
 /** The agent runs the check, so it can be run now and has a duration. */

@@ -1,6 +1,7 @@
 /** Check definitions: Consul's fields and our own, with defaults. */
 import { z } from 'zod';
 import { parseCron } from '../../text/cron.ts';
+import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';
 import type { Dependency } from '../check-labels.ts';
 import { type CheckSpec, checkTypeSchemas } from './check-types.ts';
 import { type Decoded, type DecodeOptions, decode } from './decode.ts';
@@ -193,8 +194,10 @@ export function buildCheck(
   }
   const labels = labelsOf(raw.labels, refuse);
   const dependsOn = [...(service?.dependsOn ?? []), ...dependenciesOf(raw.depends_on, refuse)];
+  const id = raw.id || idOf(name, service);
+  if (isReservedCheckId(id)) refuse(raw.id ? 'id' : 'name', reservedIdText('check', id));
   return {
-    id: raw.id || idOf(name, service),
+    id,
     name,
     notes: raw.notes ?? '',
     serviceId: service?.id ?? raw.service_id ?? '',

@@ -1,6 +1,7 @@
 /** Service definitions with Consul's fields. */
 import { z } from 'zod';
 import { isUnspecified } from '../../text/address.ts';
+import { isReservedServiceId, reservedIdText } from '../built-in-checks.ts';
 import type { OwnService } from '../catalog.ts';
 import {
   buildCheck,
@@ -107,6 +108,7 @@ export function parseServiceDefinition(
   const name = raw.name ?? '';
   if (name === '' && !decoded.isFaulty(['name'])) refuse([], 'needs a name', 'Missing service name');
   const id = raw.id || name;
+  if (isReservedServiceId(id)) refuse(raw.id ? 'id' : 'name', reservedIdText('service', id));
   if (isUnspecified(raw.address ?? '') || raw.address === '[::]') {
     refuse('address', 'must be an address that others can reach', 'Invalid service address');
   }

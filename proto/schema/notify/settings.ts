@@ -1,7 +1,7 @@
 /** `notify` in the configuration of servers: routes, texts and the outage guard. The receivers have their own schema in `notify-receivers.ts`. */
 import { z } from 'zod';
 import { parseDuration } from '../../text/duration.ts';
-import { agentSync } from '../constants.ts';
+import { builtInChecks } from '../built-in-checks.ts';
 import { findTemplateError } from './placeholders.ts';
 import { type ReceiverConfig, receiverConfig } from './receivers.ts';
 
@@ -44,7 +44,7 @@ export interface NotifyConfig {
   /** Address of the web page, without a slash at the end; '' if there is none. */
   readonly pageUrl: string;
   readonly receivers: readonly ReceiverConfig[];
-  /** Without routes in the configuration: everything critical and `_agent_sync` go to all receivers. */
+  /** Without routes in the configuration: everything critical, `_agent_sync` and `_agent_name_conflict` go to all receivers. */
   readonly routes: readonly RouteConfig[];
   readonly templates: { readonly title?: string; readonly text?: string };
   readonly outage: OutageConfig;
@@ -144,7 +144,7 @@ export const notifySchema = z
     routes: z
       .array(route)
       .describe(
-        'Which receivers get which problems. Each receiver gets a problem by the first route that names it. Default: everything critical and `_agent_sync` to all receivers.',
+        'Which receivers get which problems. Each receiver gets a problem by the first route that names it. Default: everything critical, `_agent_sync` and `_agent_name_conflict` to all receivers.',
       ),
     templates: z
       .strictObject({
@@ -182,7 +182,9 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const defaultRoutes = [
     { receiver: all, match: { severity: 'critical' as const } },
     // This warning hides all critical checks of its host, and often many hosts have it at once.
-    { receiver: all, match: { check: agentSync }, group: 'check' },
+    { receiver: all, match: { check: builtInChecks.sync.id }, group: 'check' },
+    // A warning with access control. It means that a host is not monitored.
+    { receiver: all, match: { check: builtInChecks.nameConflict.id } },
   ];
   return {
     pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),

@@ -3,8 +3,9 @@
  * chain. Maintenance checks emit maintenance events, and serfHealth emits none.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
-import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { EventDraft } from '../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
 
@@ -97,7 +98,7 @@ export function emitCheckEvent(
     Life: change.catalog.node(check.node)?.life ?? 0,
     ...meta,
   };
-  if (!isMaintenance(check.id)) {
+  if (!isMaintenanceId(check.id)) {
     change.emit({ Kind: `check.${move}`, From: from, To: to, Output: check.output, ...common });
     return;
   }
@@ -107,10 +108,6 @@ export function emitCheckEvent(
   } else if (move === 'removed') {
     change.emit({ Kind: 'maintenance.ended', From: 'maintenance', ...cause });
   }
-}
-
-function isMaintenance(id: string): boolean {
-  return id === nodeMaintenance || id.startsWith(serviceMaintenancePrefix);
 }
 
 /** Adds the name and tags of the service from the catalog to an agent's check. */

@@ -3,11 +3,12 @@
  * over. Events of corrections have the cause `sync`, which shows operators that a change had been missed.
  */
 
+import { checkRowError, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
-import { isReservedCheck, isReservedService } from '../reserved-rows.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, putCheck, removeCheck } from './checks.ts';
 import { upsertAgentNode } from './nodes.ts';
@@ -41,22 +42,22 @@ export function applySync(
 const meta: EventMeta = { Cause: 'sync' };
 
 function repairServices(change: Change, node: string, body: SyncBody): number {
-  const own = body.services.filter((service) => !isReservedService(service.id));
+  const own = body.services.filter((service) => !isReservedServiceId(service.id));
   const ids = new Set(own.map((service) => service.id));
   let repairs = 0;
   for (const { id } of change.catalog.servicesOf(node)) {
-    if (!ids.has(id) && !isReservedService(id) && removeService(change, node, id, meta)) repairs += 1;
+    if (!ids.has(id) && !isReservedServiceId(id) && removeService(change, node, id, meta)) repairs += 1;
   }
   for (const service of own) if (putService(change, node, service, meta)) repairs += 1;
   return repairs;
 }
 
 function repairChecks(change: Change, node: string, body: SyncBody): number {
-  const own = body.checks.filter((check) => !isReservedCheck(check.id));
+  const own = body.checks.filter((check) => checkRowError('agent', check) === null);
   const ids = new Set(own.map((check) => check.id));
   let repairs = 0;
   for (const { id } of change.catalog.checksOf(node)) {
-    if (!ids.has(id) && !isReservedCheck(id) && removeCheck(change, node, id, meta)) repairs += 1;
+    if (!ids.has(id) && id !== serfHealth && removeCheck(change, node, id, meta)) repairs += 1;
   }
   for (const check of own) {
     if (putCheck(change, checkInput(change, node, check), meta, 'ofStatus')) repairs += 1;

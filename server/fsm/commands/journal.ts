@@ -4,12 +4,17 @@
  * first.
  */
 
+import {
+  checkRowError,
+  isMaintenanceId,
+  isReservedServiceId,
+  mayWriteCheckId,
+} from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
-import { isReservedCheck, isReservedService } from '../reserved-rows.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, emitCheckEvent, putCheck, removeCheck } from './checks.ts';
 import { upsertAgentNode } from './nodes.ts';
@@ -77,19 +82,19 @@ function applyRecord(change: Change, node: string, record: JournalRecord): void 
       applyStatus(change, node, record, { ...marks, Cause: record.cause });
       return;
     case 'check.put':
-      if (isReservedCheck(record.check.id)) return;
+      if (checkRowError('agent', record.check) !== null) return;
       if (keepsRows(change, node))
         putCheck(change, checkInput(change, node, record.check), byAgent, 'ofStatus');
       return;
     case 'check.remove':
-      if (!isReservedCheck(record.check)) removeCheck(change, node, record.check, byAgent);
+      if (mayWriteCheckId('agent', record.check)) removeCheck(change, node, record.check, byAgent);
       return;
     case 'service.put':
-      if (isReservedService(record.service.id)) return;
+      if (isReservedServiceId(record.service.id)) return;
       if (keepsRows(change, node)) putService(change, node, record.service, { ...marks, Cause: '' });
       return;
     case 'service.remove':
-      if (!isReservedService(record.service))
+      if (!isReservedServiceId(record.service))
         removeService(change, node, record.service, { ...marks, Cause: '' });
       return;
     case 'lost':
@@ -129,7 +134,8 @@ function applyStatus(
   record: Extract<JournalRecord, { kind: 'check.status' }>,
   marks: EventMeta,
 ): void {
-  if (isReservedCheck(record.check)) return;
+  // Maintenance checks are added and removed, and are always critical.
+  if (!mayWriteCheckId('agent', record.check) || isMaintenanceId(record.check)) return;
   const before = change.catalog.check(node, record.check);
   const { status, output } = record;
   if (before !== undefined) {

@@ -1,5 +1,6 @@
 /** Creates, updates and removes rows of nodes. */
 
+import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { EventCause } from '../../../proto/schema/event.ts';
@@ -75,7 +76,7 @@ export function updateSerfHealth(change: Change, node: string, status: string, o
   writeCheck(change, {
     node,
     id: serfHealth,
-    name: 'Serf Health Status',
+    name: builtInChecks.serfHealth.name,
     notes: '',
     status,
     output,

@@ -1,5 +1,6 @@
 /** Nodes, services and checks, and the servers of the Raft configuration. The commands are in `../commands/`. */
 import { z } from 'zod';
+import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import { checkRow, type NodeRow, nodeRow, serviceRow } from '../../../proto/schema/catalog.ts';
 import { Catalog } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
@@ -11,7 +12,6 @@ import { applyNodeAlive, applyNodeFailed, applyNodeLeft, applyNodeReap } from '.
 import { applyJournal } from '../commands/journal.ts';
 import { putConsulService } from '../commands/servers.ts';
 import type { CatalogState } from '../core-state.ts';
-import { isReservedService } from '../reserved-rows.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
 export const catalogTable = defineTable({
@@ -94,7 +94,7 @@ function copyNode({ index, state }: Change, to: Catalog, from: Catalog, node: No
   to.putNode({ ...node, ...marks });
   for (const service of from.servicesOf(node.name)) {
     // The Raft configuration of this cluster decides which nodes are servers.
-    if (isReservedService(service.id) && !state.servers.has(node.id)) continue;
+    if (isReservedServiceId(service.id) && !state.servers.has(node.id)) continue;
     to.putService({ ...service, ...marks });
   }
   for (const check of from.checksOf(node.name)) to.putCheck({ ...check, ...marks });

@@ -69,7 +69,7 @@ async function firstOf<Answer>(asked: ReadonlyArray<Promise<Answer>>, node: stri
   } catch (error) {
     const reasons = error instanceof AggregateError ? (error.errors as unknown[]) : [error];
     const bug = reasons.find((reason) => !isExpected(reason));
-    throw bug ?? noConnection(node);
+    throw bug ?? reasons.find((reason) => isExpected(reason, 'TIMEOUT')) ?? noConnection(node);
   }
 }
 

@@ -1,5 +1,6 @@
 /** The rights that `catalog.write` needs. */
 import type { ParamsOf } from '../../../proto/rpc.ts';
+import { hasReservedId } from '../../catalog/reserved-writes.ts';
 import type { MethodRequest } from '../method.ts';
 
 /** What a registration replaces needs the right too. Throws PERMISSION_DENIED. */
@@ -15,6 +16,7 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
   switch (body.kind) {
     case 'catalog.register': {
       const { node, service, checks } = body;
+      if (hasReservedId(body)) access.require('node:write', node.name);
       if (!node.skipUpdate || catalog.node(node.name) === undefined) access.require('node:write', node.name);
       const renamed = node.id === '' ? undefined : catalog.nodeById(node.id);
       if (renamed !== undefined && renamed.name !== node.name) access.require('node:write', renamed.name);
@@ -31,6 +33,7 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
     }
     case 'catalog.deregister': {
       const { node, serviceId, checkId } = body;
+      if (hasReservedId(body)) access.require('node:write', node);
       const check = catalog.check(node, checkId);
       // As in Consul, the right to the node is enough.
       if (access.allows('node:write', node)) return;

@@ -3,6 +3,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { CatalogRows, RpcCalls, RpcStreams } from '../../../proto/rpc.ts';
 import { catalogRpc } from '../../../proto/schema/rpc/catalog.ts';
 import { queryCatalog } from '../../catalog/query.ts';
+import { refuseReservedWrite } from '../../catalog/reserved-writes.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import { holdMs } from '../../consensus/forward-to-leader.ts';
 import { onLeaderLost } from '../../consensus/leader-loss.ts';
@@ -42,6 +43,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
     runsOn: 'leader',
     idempotency: ({ idempotencyKey }) => (idempotencyKey === null ? 'notIdempotent' : 'idempotent'),
     handle: async ({ body, idempotencyKey }, { consensus }) => {
+      refuseReservedWrite(body, consensus.fsm.state.catalog);
       const { index, offset } = await consensus.raftNode.propose(body, idempotencyKey, writeBytesMax);
       return { index, offset };
     },

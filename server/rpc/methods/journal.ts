@@ -1,11 +1,12 @@
 /** Journals of agents, and the comparisons of anti-entropy. */
 import { ExpectedError } from '../../../proto/errors.ts';
+import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { hashRows } from '../../../proto/schema/rows-digest.ts';
 import { journalRpc } from '../../../proto/schema/rpc/journal.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
-import { isReservedCheck, isReservedService } from '../../fsm/reserved-rows.ts';
 import { requireNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
@@ -65,17 +66,17 @@ function requireOwnNode({ identity }: { identity: AgentIdentity }, { context, ca
 }
 
 function synced(context: MethodContext, { node }: AgentIdentity): void {
-  context.leaderTasks()?.syncWatch.synced(node);
+  context.leaderTasks()?.agentWatch.synced(node);
 }
 
 function digestOf(catalog: Catalog, row: NodeRow): string {
   const services = catalog
     .servicesOf(row.name)
-    .filter(({ id }) => !isReservedService(id))
+    .filter(({ id }) => !isReservedServiceId(id))
     .map(({ node: _node, createIndex: _created, modifyIndex: _modified, ...own }) => own);
   const checks = catalog
     .checksOf(row.name)
-    .filter(({ id }) => !isReservedCheck(id))
+    .filter(({ id }) => id !== serfHealth)
     .map(({ id, name, notes, status, serviceId, type, definition }) => {
       return { id, name, notes, status, serviceId, type, definition };
     });

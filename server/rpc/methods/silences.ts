@@ -3,11 +3,11 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { TimeSlices } from '../../../proto/filter/time-slices.ts';
 import type { Clock } from '../../../proto/host.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { SilenceMatch } from '../../../proto/schema/notify/silence.ts';
 import { silenceRpc } from '../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
 import { targetOf } from '../../fsm/planned-suppression.ts';
-import { isReservedCheck } from '../../fsm/reserved-rows.ts';
 import { matchesTarget, statusOf } from '../../fsm/silence-match.ts';
 import type { State } from '../../fsm/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
@@ -67,7 +67,7 @@ async function countAffected(
     const ofNode = { node, service: '', check: '', name: '', labels: {} };
     if (matchesTarget(match, targetOf(state, ofNode))) nodes += 1;
     for (const check of state.catalog.checksOf(node)) {
-      if (isReservedCheck(check.id) || check.type === 'maintenance') continue;
+      if (check.id === serfHealth || check.type === 'maintenance') continue;
       const alert = { ...ofNode, service: check.serviceId, check: check.id, name: check.name };
       if (matchesTarget(match, targetOf(state, { ...alert, labels: labelsOf(check) }))) checks += 1;
     }

@@ -9,7 +9,7 @@ async function agent(node: string) {
   const membership = await startGossip({ name: node, bind: { host: '127.0.0.1', port: 0 } });
   onTestFinished(() => membership.stop());
   const state = new LocalState({ wallMs: () => 0, record: () => {} });
-  const events = new GossipEvents({ clock: realClock, node, membership, state });
+  const events = new GossipEvents({ clock: realClock, node, membership, state, hasAccessControl: false });
   onTestFinished(() => events.stop());
   return { membership, state, events };
 }

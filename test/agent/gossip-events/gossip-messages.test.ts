@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
 import { GossipThreadMessages } from '../../../agent/gossip-events/gossip-messages.ts';
+import { AgentChecks } from '../../../agent/local/agent-checks.ts';
 import { LocalState } from '../../../agent/local/local-state.ts';
 import type { JournalDraft } from '../../../proto/schema/journal.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
-function harness() {
+function harness(hasAccessControl = false) {
   const clock = new VirtualClock();
   const records: JournalDraft[] = [];
   const lines: string[] = [];
@@ -15,7 +16,8 @@ function harness() {
   const messages = new GossipThreadMessages({
     clock,
     logger: { debug: log, info: log, warn: log, error: log },
-    state,
+    checks: new AgentChecks(clock, state),
+    hasAccessControl,
     record,
     onNameTaken: (message) => void nameTaken.push(message),
   });
@@ -40,17 +42,24 @@ test('a name conflict creates an event and a check that is critical until 10 min
   expect(records).toMatchObject([
     { kind: 'event', event: 'security.name_conflict', evidence: { Address: '10.0.0.9:8301', Id: 'f00' } },
     { kind: 'check.put' },
+    { kind: 'check.status', status: 'critical' },
   ]);
-  expect(state.check('agent-name-conflict')).toMatchObject({
+  expect(state.check('_agent_name_conflict')).toMatchObject({
     status: 'critical',
     output: expect.stringContaining('10.0.0.9:8301 also uses the node name web-1'),
   });
   await clock.settleFor(9 * 60_000);
   messages.receive({ kind: 'name-conflict', other });
   await clock.settleFor(9 * 60_000);
-  expect(state.check('agent-name-conflict')?.status).toBe('critical');
+  expect(state.check('_agent_name_conflict')?.status).toBe('critical');
   await clock.settleFor(60_000);
-  expect(state.check('agent-name-conflict')?.status).toBe('passing');
+  expect(state.check('_agent_name_conflict')?.status).toBe('passing');
+});
+
+test('with access control a name conflict is a warning, so that gossip cannot remove a node from DNS', () => {
+  const { messages, state } = harness(true);
+  messages.receive({ kind: 'name-conflict', other });
+  expect(state.check('_agent_name_conflict')?.status).toBe('warning');
 });
 
 test('rejected packets create an event with counts and sources', () => {
@@ -73,13 +82,13 @@ test('a blocked main thread creates an event and a critical check that recovers 
   const { clock, messages, records, state } = harness();
   messages.receive({ kind: 'main-stall', stallMs: 10_400 });
   expect(records.map(({ kind }) => kind)).toEqual(['event', 'check.put']);
-  expect(state.check('agent-stalled')).toMatchObject({ status: 'critical' });
+  expect(state.check('_agent_stalled')).toMatchObject({ status: 'critical' });
   await clock.settleFor(50_000);
   messages.receive({ kind: 'main-stall', stallMs: 3_000 });
   await clock.settleFor(50_000);
-  expect(state.check('agent-stalled')?.status).toBe('critical');
+  expect(state.check('_agent_stalled')?.status).toBe('critical');
   await clock.settleFor(15_000);
-  expect(state.check('agent-stalled')?.status).toBe('passing');
+  expect(state.check('_agent_stalled')?.status).toBe('passing');
 });
 
 test('an observed address is logged once, and the last 16 are kept', () => {

@@ -1,49 +1,40 @@
 import { expect, test } from 'vitest';
-import { AgentCheck, configCheck } from '../../../agent/local/agent-checks.ts';
-import { LocalState } from '../../../agent/local/local-state.ts';
-import { CheckRunner } from '../../../checks/runner.ts';
-import type { JournalDraft } from '../../../proto/schema/journal.ts';
-import { FakeCheckTypes } from '../../checks/fakes.ts';
-import { VirtualClock } from '../../sim/machine/clock.ts';
-
-function setUp() {
-  const clock = new VirtualClock();
-  const records: JournalDraft[] = [];
-  const state = new LocalState({ wallMs: () => clock.wallMs(), record: (draft) => void records.push(draft) });
-  const runner = new CheckRunner({
-    node: 'web-1',
-    clock,
-    checkTypes: new FakeCheckTypes(clock),
-    onChange: ({ definition, to, output, cause }) => state.changeStatus(definition.id, to, output, cause),
-  });
-  return { clock, records, state, runner, check: new AgentCheck(state, runner, configCheck) };
-}
+import { builtInChecks, builtInRow } from '../../../proto/schema/built-in-checks.ts';
+import { localHost, noFiles } from './harness.ts';
 
 test('there is no check before the first problem', () => {
-  const { check, records } = setUp();
-  check.report(null);
+  const { local, records } = localHost();
+  local.agentChecks.report('config', null);
   expect(records).toEqual([]);
 });
 
 test('the check is critical until the problem is solved', async () => {
-  const { check, clock, state, runner } = setUp();
-  check.report('a.yaml:1:1: error: no such key');
-  expect(state.check(configCheck.id)).toMatchObject({ status: 'critical', type: 'config' });
-  check.report('b.yaml:1:1: error: no such file');
-  expect(runner.view(configCheck.id)!.output).toContain('b.yaml');
+  const { local, clock, state } = localHost();
+  local.agentChecks.report('config', 'a.yaml:1:1: error: no such key');
+  expect(state.check('_agent_config')).toMatchObject({ status: 'critical', type: 'config' });
+  local.agentChecks.report('config', 'b.yaml:1:1: error: no such file');
+  expect(local.checks()[0]!.output).toContain('b.yaml');
   await clock.settleFor(30 * 24 * 60 * 60 * 1000);
-  expect(state.check(configCheck.id)!.status).toBe('critical');
-  check.report(null);
-  expect(state.check(configCheck.id)!.status).toBe('passing');
+  expect(state.check('_agent_config')!.status).toBe('critical');
+  local.agentChecks.report('config', null);
+  expect(state.check('_agent_config')!.status).toBe('passing');
 });
 
 test('each status change is recorded once', () => {
-  const { check, records } = setUp();
-  for (const problem of ['one', 'two', null, null, 'three']) check.report(problem);
+  const { local, records } = localHost();
+  for (const problem of ['one', 'two', null, null, 'three']) local.agentChecks.report('config', problem);
   expect(records.map((record) => ('status' in record ? record.status : record.kind))).toEqual([
     'check.put',
     'critical',
     'passing',
     'critical',
   ]);
+});
+
+test('the start removes checks of the last run, and keeps those that were reported since', () => {
+  const { local, state } = localHost();
+  state.putCheck(builtInRow(builtInChecks.stalled, 'critical', 'before the restart'));
+  local.agentChecks.report('nameConflict', 'while joining');
+  local.start(noFiles);
+  expect(local.checks()).toMatchObject([{ id: '_agent_name_conflict', status: 'critical' }]);
 });

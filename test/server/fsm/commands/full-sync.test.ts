@@ -53,3 +53,17 @@ test('anti-entropy does not change rows of the leader', () => {
   sync(harness, 0, []);
   expect(harness.fsm.state.catalog.check('web-1', 'serfHealth')?.status).toBe('passing');
 });
+
+test.each([
+  checkOf('_node_maintenance', { status: 'passing' }),
+  checkOf('_node_maintenance', { status: 'critical', serviceId: 'shop' }),
+  checkOf('_service_maintenance:payroll', { status: 'critical', serviceId: 'shop' }),
+  checkOf('_agent_sync', { status: 'passing' }),
+  checkOf('http', { status: 'critical', type: 'maintenance' }),
+])('an agent cannot forge a built-in check: $id, $status, type $type', (check) => {
+  const harness = new FsmHarness();
+  harness.journal('web-1', [put(1, check)]);
+  expect(harness.fsm.state.catalog.check('web-1', check.id)).toBeUndefined();
+  sync(harness, 1, [check]);
+  expect(harness.fsm.state.catalog.check('web-1', check.id)).toBeUndefined();
+});

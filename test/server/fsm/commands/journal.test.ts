@@ -175,3 +175,9 @@ test('the event of a check that the catalog has lost still names its service', (
   harness.journal('web-1', [record as ReturnType<typeof turned>]);
   expect(harness.events.at(-1)).toMatchObject({ Check: 'http', Service: 'shop-1', ServiceName: 'shop' });
 });
+
+test.each(['_node_maintenance', '_agent_sync'])('a status change does not create the check %s', (id) => {
+  const harness = new FsmHarness();
+  harness.journal('web-1', [turned(1, id, 'passing')]);
+  expect(harness.fsm.state.catalog.check('web-1', id)).toBeUndefined();
+});

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { notifyConfigOf, notifySchema } from '../../../../proto/schema/notify/settings.ts';
 import { Routing } from '../../../../server/notify/incidents/routing.ts';
 
-test('without routes, the only warning that is notified is `_agent_sync`', () => {
+test('without routes, the only warnings that are notified are those about hosts that are not monitored', () => {
   const receivers = [{ name: 'ops', type: 'webhook', url: 'https://example.com/' }];
   const routing = new Routing(notifyConfigOf(notifySchema.parse({ receivers })));
   const node = {
@@ -16,5 +16,8 @@ test('without routes, the only warning that is notified is `_agent_sync`', () =>
   };
   const isNotified = (check: string) =>
     routing.targets({ ...node, check, checkName: '' }, 'warning').has('ops');
-  expect(['disk', '_agent_sync'].filter(isNotified)).toEqual(['_agent_sync']);
+  expect(['disk', '_agent_sync', '_agent_name_conflict'].filter(isNotified)).toEqual([
+    '_agent_sync',
+    '_agent_name_conflict',
+  ]);
 });

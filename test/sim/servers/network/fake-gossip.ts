@@ -102,6 +102,10 @@ export class FakeGossipView implements GossipView {
     return [];
   }
 
+  onStallHint(): () => void {
+    return () => {};
+  }
+
   onChange(listener: (newEvents: GossipChange) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -1,0 +1,118 @@
+/**
+ * Finds agents that are alive in gossip but whose checks would keep their last status for ever, and adds a check to their node:
+ *
+ * - `_agent_sync`: the agent does not sync. Port 8300 is blocked, or its certificate or token is rejected.
+ * - `_agent_stalled`: its main thread is blocked. Every member can send that gossip event about any node, so the leader calls the agent.
+ *
+ * The next anti-entropy run of the agent replaces or removes the check, like every check that the agent does not have.
+ */
+import { isExpected, messageOf } from '../../proto/errors.ts';
+import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
+import type { NodeRow, OwnCheck } from '../../proto/schema/catalog.ts';
+import { isReachable } from '../../proto/schema/member-report.ts';
+import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
+import { every, onAbort } from '../../proto/tasks.ts';
+import type { GossipMember } from '../gossip-view.ts';
+import type { LeaderContext } from './context.ts';
+
+const tickMs = 10_000;
+/** For the retries of an agent. */
+const graceMs = 30_000;
+/** Calls that must time out. A single one may do so because this server was paused. */
+const stallCalls = 2;
+
+export class AgentWatch {
+  readonly #leader: LeaderContext;
+  /** Time until a node is reported, by name. It is counted in ticks, so that a pause of this server does not count. */
+  #remainingMs = new Map<string, number>();
+  /** Nodes of the catalog whose agent is being called. */
+  readonly #verifying = new Set<string>();
+
+  constructor(leader: LeaderContext) {
+    this.#leader = leader;
+  }
+
+  /** Runs until `signal` aborts at the end of the term. */
+  start(signal: AbortSignal): void {
+    const { clock, gossip } = this.#leader;
+    this.#remainingMs.clear();
+    void every({ clock, signal, intervalMs: tickMs }, () => this.#findUnsynced());
+    const unsubscribe = gossip.onStallHint((node) => void this.#verifyStall(node, signal));
+    onAbort(signal, unsubscribe);
+  }
+
+  /** The catalog has accepted changes of this agent, or has the same services and checks. */
+  synced(node: string): void {
+    this.#remainingMs.delete(node);
+  }
+
+  #findUnsynced(): void {
+    const members = this.#leader.gossip.members();
+    // An agent may know more members than this server, and then has a longer interval.
+    const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * members.length) + graceMs;
+    const before = this.#remainingMs;
+    this.#remainingMs = new Map();
+    for (const member of members) {
+      const row = this.#aliveRow(member);
+      if (row === undefined) continue;
+      const remainingMs = (before.get(row.name) ?? timeoutMs) - tickMs;
+      this.#remainingMs.set(row.name, remainingMs);
+      if (remainingMs >= 0) continue;
+      const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
+      // With `critical`, one expired token would remove the services of all agents from DNS.
+      void this.#write(
+        row,
+        builtInRow(builtInChecks.sync, 'warning', output),
+        'does not sync with the servers',
+      );
+    }
+  }
+
+  async #verifyStall(node: string, signal: AbortSignal): Promise<void> {
+    const { gossip } = this.#leader;
+    if (this.#verifying.has(node) || this.#aliveRow(gossip.member(node)) === undefined) return;
+    this.#verifying.add(node);
+    const isStalled = await this.#callsTimeOut(node);
+    this.#verifying.delete(node);
+    const row = this.#aliveRow(gossip.member(node));
+    if (!isStalled || row === undefined || signal.aborted) return;
+    const output = `The agent of ${node} is alive in gossip but does not answer the servers. Its main thread seems to be blocked, so it runs no checks.`;
+    await this.#write(row, builtInRow(builtInChecks.stalled, 'critical', output), 'does not answer');
+  }
+
+  /** False for an agent without a connection: that proves no stall, and `_agent_sync` reports it if it lasts. */
+  async #callsTimeOut(node: string): Promise<boolean> {
+    for (let call = 0; call < stallCalls; call++) {
+      try {
+        await this.#leader.pingAgent(node);
+        return false;
+      } catch (error) {
+        if (!isExpected(error)) throw error;
+        if (error.code !== 'TIMEOUT') return false;
+      }
+    }
+    return true;
+  }
+
+  /** The row of a rollcall agent that is alive in gossip and in the catalog. */
+  #aliveRow(member: GossipMember | undefined): NodeRow | undefined {
+    if (!member?.isRollcall || !isReachable(member)) return undefined;
+    const row = this.#leader.state().catalog.node(member.name);
+    return row?.state === 'alive' && !row.external ? row : undefined;
+  }
+
+  async #write(row: NodeRow, check: OwnCheck, problem: string): Promise<void> {
+    const { logger, state, propose } = this.#leader;
+    const { name, id, address, datacenter, taggedAddresses, meta } = row;
+    if (state().catalog.check(name, check.id)?.status === check.status) return;
+    const node = { name, id, address, datacenter, taggedAddresses, meta, skipUpdate: true };
+    const checks = [{ ...check, node: name, serviceName: '', serviceTags: [] }];
+    try {
+      await propose({ kind: 'catalog.register', v: 1, node, service: null, checks });
+      logger.warn(`agent ${name} (${address}) is alive but ${problem}`);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      logger.debug(`cannot add the check ${check.id} to ${name}: ${messageOf(error)}`);
+    }
+  }
+}
