@@ -32,7 +32,7 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^server\//, /^(server|proto)\//],
   [/^agent\/(config|sync)\//, /^(agent\/(?!cli\/|local\/)|checks\/|proto\/)/],
   [/^agent\/cli\//, /./],
-  [/^agent\/ui\//, /^(agent\/(ui|client)|proto)\//],
+  [/^agent\/ui\//, /^(agent\/(ui|client)|proto)\/|^agent\/http\/.*-schemas\.ts$/],
   [/^agent\//, /^(agent\/(?!cli\/)|checks\/|proto\/)/],
 ];
 
@@ -57,6 +57,23 @@ test('files import only from the folders that the rules allow', () => {
     return rule !== undefined && !rule[1].test(to);
   });
   expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+});
+
+test('handlers, commands and the page import only types from route schemas, which need zod', () => {
+  const wrong = [...texts].filter(
+    ([path, text]) =>
+      /^agent\/(http|cli|ui)\//.test(path) &&
+      !path.endsWith('-schemas.ts') &&
+      /^import (?!type )[^;]*-schemas\.ts';/m.test(text),
+  );
+  expect(wrong.map(([path]) => path)).toEqual([]);
+});
+
+test('every route file is in the list of routes', () => {
+  const listed = imports.filter(({ from }) => from === 'agent/http/routes.ts').map(({ to }) => to);
+  const defining = sources.filter((path) => texts.get(path)!.includes('= defineRoutes('));
+  expect(defining).not.toEqual([]);
+  expect(defining.filter((path) => !listed.includes(path))).toEqual([]);
 });
 
 test('there are no circular imports', () => {

@@ -5,6 +5,7 @@ import type { Dispatcher } from 'undici';
 import { messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { parseAddress, urlHost } from '../../proto/text/address.ts';
+import type { GetPath, JsonAt } from '../http/routes.ts';
 import { connectWithTls, defaultTls, tlsProblem } from './https.ts';
 import { withoutProgress } from './output/progress.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from './terminal.ts';
@@ -92,8 +93,8 @@ export class Api {
     return this.#requestText('POST', path, query, body);
   }
 
-  async json<T>(path: string, query: Query = {}): Promise<T> {
-    return parseJson<T>(await this.get(path, query), this.base);
+  async json<Path extends GetPath>(path: Path, query: Query = {}): Promise<JsonAt<Path>> {
+    return parseJson(await this.get(path, query), this.base);
   }
 
   /** Returns the response body as a stream. It fails if no data arrives for `idleTimeoutMs`. */

@@ -1,26 +1,20 @@
 /** Names that people type. A misspelled one is an error with a suggestion, and the name of a service stands for its checks. */
 import { suggest } from '../../proto/text/suggest.ts';
-import type { Api } from './http-api.ts';
+import type { ApiCheck, ApiMember, ApiNode } from '../http/consul/row-schemas.ts';
+import { type Api, parseJson } from './http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from './terminal.ts';
 
 export const nodesHidden =
   'Access control hides all nodes: set --token or ROLLCALL_HTTP_TOKEN to a token with node:read.';
 
-export interface CheckNames {
-  readonly Node: string;
-  readonly CheckID: string;
-  readonly Status?: string;
-  readonly Name?: string;
-  readonly ServiceID?: string;
-  readonly ServiceName?: string;
-}
+export type CheckNames = Pick<ApiCheck, 'Node' | 'CheckID'> & Partial<ApiCheck>;
 
 /** Throws `Exit` if there is no such node. Members are used while no server responds. Without any names, every node is accepted. */
 export async function requireNode(api: Api, name: string): Promise<void> {
   const members = await memberNames(api);
   if (members?.includes(name)) return;
   const known =
-    (await list<{ Node: string }>(api, '/v1/catalog/nodes?stale'))?.map(({ Node }) => Node) ?? members ?? [];
+    (await list<ApiNode>(api, '/v1/catalog/nodes?stale'))?.map(({ Node }) => Node) ?? members ?? [];
   if (known.length > 0 && !known.includes(name)) throw unknownName('node', name, known);
 }
 
@@ -30,7 +24,7 @@ export async function warnIfHidden(api: Api, io: Io): Promise<void> {
 }
 
 export async function memberNames(api: Api): Promise<string[] | undefined> {
-  return (await list<{ Name: string }>(api, '/v1/agent/members'))?.map(({ Name }) => Name);
+  return (await list<ApiMember>(api, '/v1/agent/members'))?.map(({ Name }) => Name);
 }
 
 /** Empty if the catalog cannot be read. */
@@ -52,7 +46,7 @@ export function checksNamed<Check extends CheckNames>(checks: readonly Check[], 
 export async function list<Item>(api: Api, path: string): Promise<readonly Item[] | undefined> {
   try {
     // Consul's API has lists, maps by id, and null for an empty list.
-    return Object.values((await api.json<Record<string, Item> | null>(path)) ?? {});
+    return Object.values(parseJson<Record<string, Item> | null>(await api.get(path), api.base) ?? {});
   } catch (error) {
     if (error instanceof Exit) return undefined;
     throw error;

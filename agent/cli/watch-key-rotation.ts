@@ -1,15 +1,7 @@
 /** Prints the progress of a key rotation. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Rotation } from '../http/consul/keyring-schemas.ts';
 import { stripControlChars } from './terminal.ts';
-
-/** Response of `GET /v1/agent/key-rotation`. */
-export interface Rotation {
-  readonly State: 'none' | 'running' | 'interrupted' | 'done';
-  readonly Step: string;
-  readonly Reason: string;
-  readonly To: string;
-  readonly From: string;
-}
 
 const pollMs = 250;
 

@@ -1,7 +1,9 @@
 /** Request bodies. Their content type is ignored, as in Consul, and errors have Consul's words. */
 import type { IncomingMessage } from 'node:http';
+import type { z } from 'zod';
 import { ExpectedError } from '../../proto/errors.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
+import type { ParsedDefinition } from '../../proto/schema/definitions.ts';
 import { type ApiRequest, noBody } from './request.ts';
 
 /** Larger bodies are rejected with status 413. */
@@ -28,17 +30,24 @@ export function readBody(request: IncomingMessage): Promise<Buffer> | Buffer {
   });
 }
 
-const schemas = lazyImport(() => import('./body-schemas.ts'));
-type Parsers = typeof import('./body-schemas.ts').parsers;
+const decoder = lazyImport(() => import('./decode-body.ts'));
 
-/** The body in the form of one of the schemas in `body-schemas.ts`. Rejects with BAD_REQUEST. */
-export async function parseBody<Kind extends keyof Parsers>(
+/** The JSON body as `schema` converts it. Keys may have any of Consul's spellings. Rejects with BAD_REQUEST. */
+export async function parseBody<Schema extends z.ZodType>(
   request: ApiRequest,
-  kind: Kind,
-): Promise<ReturnType<Parsers[Kind]>> {
-  const body = parseJsonBody(request);
-  const { parsers } = await schemas();
-  return parsers[kind](body) as ReturnType<Parsers[Kind]>;
+  schema: Schema,
+): Promise<z.output<Schema>> {
+  return (await decoder()).decodeBody(schema, parseJsonBody(request));
+}
+
+/** The definition of a check or service in the body. Throws BAD_REQUEST. */
+export function parseDefinition<Definition>(
+  request: ApiRequest,
+  parse: (body: Record<string, unknown>) => ParsedDefinition<Definition>,
+): Definition {
+  const parsed = parse(parseJsonBody(request));
+  if (parsed.ok) return parsed.definition;
+  throw new ExpectedError('BAD_REQUEST', parsed.errors[0]!.consul);
 }
 
 /** The JSON object in the body; `null` counts as an empty one. Throws BAD_REQUEST for everything else. */

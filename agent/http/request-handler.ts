@@ -68,7 +68,7 @@ export class RequestHandler {
     { rawPath, search, query }: ReturnType<typeof parseTarget>,
     request: IncomingMessage,
     response: ServerResponse,
-  ): Promise<ApiResponse> {
+  ): Promise<ApiResponse<unknown>> {
     const path = decodePath(rawPath);
     const { method = '' } = request;
     const { methods, param = '' } = this.#router.find(path) ?? {};
@@ -104,7 +104,7 @@ export class RequestHandler {
     }
   }
 
-  async #serve({ access: needed, handler }: Route, parts: RequestParts): Promise<ApiResponse> {
+  async #serve({ access: needed, handler }: Route, parts: RequestParts): Promise<ApiResponse<unknown>> {
     const context = this.#context;
     if (context.acl === null || needed === 'anyone') return handler(new ApiRequest(parts), context);
     const secret = secretOf(parts);

@@ -29,12 +29,12 @@ export class EncodedJson {
   }
 }
 
-/** One of `json`, `text` and `write` is the body; a response without any of them is empty. */
-export interface ApiResponse {
+/** One of `json`, `text` and `write` is the body; a response without any of them is empty. `Body` is the type of the JSON. */
+export interface ApiResponse<Body = never> {
   readonly status: number;
   readonly headers: Headers;
   /** Sent as JSON, unless it is an `EncodedJson`. */
-  readonly json?: unknown;
+  readonly json?: Body | EncodedJson;
   readonly text?: string;
   /** Writes a body of unknown length, until it is complete or the client disconnects. */
   readonly write?: (response: ServerResponse) => Promise<void>;
@@ -42,7 +42,11 @@ export interface ApiResponse {
   readonly onSent?: () => void;
 }
 
-export function json(value: unknown, headers: Headers = {}, status = 200): ApiResponse {
+export function json<Body = never>(
+  value: Body | EncodedJson,
+  headers: Headers = {},
+  status = 200,
+): ApiResponse<Body> {
   return { status, headers, json: value };
 }
 
@@ -68,7 +72,7 @@ const compress = promisify(gzip);
 export async function sendResponse(
   request: IncomingMessage,
   response: ServerResponse,
-  { status, headers: ownHeaders, json, text = '', write, onSent }: ApiResponse,
+  { status, headers: ownHeaders, json, text = '', write, onSent }: ApiResponse<unknown>,
   commonHeaders: Headers,
   pretty: boolean,
 ): Promise<void> {

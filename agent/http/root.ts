@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import type { ApiRequest } from './request.ts';
 import { type ApiResponse, type Headers, text } from './response.ts';
-import type { Routes } from './route.ts';
+import { defineRoutes } from './route.ts';
 
 /** From the sources, as in tests, the page of the last build is used. */
 const builtFolder = import.meta.url.endsWith('.ts') ? '../../dist/agent/ui/' : '../ui/';
@@ -33,13 +33,15 @@ const pageHeaders: Headers = {
   'Referrer-Policy': 'same-origin',
 };
 
-export const rootRoutes = {
+const schemas = () => import('./root-schemas.ts');
+
+export const rootRoutes = defineRoutes(schemas, {
   'GET /': { access: 'anyone', handler: () => text(200, 'Consul Agent') },
   'GET /ui': { access: 'anyone', handler: () => page('index.html') },
   // The page reads the rest of the address itself.
   'GET /ui/{any}': { access: 'anyone', handler: () => page('index.html') },
   'GET /ui/assets/{file}': { access: 'anyone', handler: asset },
-} satisfies Routes;
+});
 
 export async function page(file: 'index.html' | 'status.html'): Promise<ApiResponse> {
   const html = await read(file);

@@ -1,8 +1,10 @@
 /** Which function handles which method and path. */
 import type { Permission } from '../../proto/acl/permission.ts';
+import { loadSafely } from '../../proto/open-files.ts';
 import type { CatalogReader } from './consul/blocking-query.ts';
 import type { HttpContext } from './context.ts';
 import type { EventFanOut } from './events/event-fan-out.ts';
+import type { AnswerOf, Operation, Operations } from './openapi/operation.ts';
 import type { ApiRequest } from './request.ts';
 import type { ApiResponse } from './response.ts';
 
@@ -12,7 +14,10 @@ export interface RouteContext extends HttpContext {
   readonly fanOut: EventFanOut;
 }
 
-export type Handler = (request: ApiRequest, context: RouteContext) => Promise<ApiResponse> | ApiResponse;
+export type Handler<Body = never> = (
+  request: ApiRequest,
+  context: RouteContext,
+) => Promise<ApiResponse<Body>> | ApiResponse<Body>;
 
 /**
  * What a token must allow (`acl:` in the configuration).
@@ -28,9 +33,9 @@ export type RouteAccess =
   | { readonly filtered: readonly Permission[] }
   | 'anyone';
 
-export interface Route {
+export interface Route<Body = unknown> {
   readonly access: RouteAccess;
-  readonly handler: Handler;
+  readonly handler: Handler<Body>;
   /** The handler reads the body itself (`ApiRequest.stream`), of any size. */
   readonly streams?: boolean;
 }
@@ -42,6 +47,26 @@ type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
  * it may be empty, which the handler rejects in Consul's words.
  */
 export type Routes = Readonly<Record<`${Method} /${string}`, Route>>;
+
+export interface DescribedRoute<Body = unknown> extends Route<Body> {
+  /** Loads the schemas of the route. */
+  describe(): Promise<Operation>;
+}
+
+/**
+ * The routes of one subject. `loadSchemas` imports the neighbor file `NAME-schemas.ts`, on demand: zod takes 12 MiB, and most agents never
+ * need it. It does not compile if the two files have different routes, or if the JSON of a handler does not fit its schema.
+ */
+export function defineRoutes<Described extends Operations>(
+  loadSchemas: () => Promise<{ readonly operations: Described }> | { readonly operations: Described },
+  routes: NoInfer<{ readonly [Key in keyof Described]: Route<AnswerOf<Described[Key]>> }>,
+): { readonly [Key in keyof Described]: DescribedRoute<AnswerOf<Described[Key]>> } {
+  const entries = Object.entries<Route>(routes).map(([key, route]) => {
+    const describe = async () => (await loadSafely(async () => loadSchemas())).operations[key];
+    return [key, { ...route, describe }];
+  });
+  return Object.fromEntries(entries);
+}
 
 type Methods = ReadonlyMap<string, Route>;
 

@@ -26,14 +26,14 @@ import { ackRoutes } from './notify/acknowledge.ts';
 import { silenceRoutes } from './notify/silences.ts';
 import { notifyRoutes } from './notify/status.ts';
 import { rootRoutes } from './root.ts';
-import type { Routes } from './route.ts';
+import type { DescribedRoute } from './route.ts';
 import { checkValueRoutes } from './ui/check-values.ts';
 import { clusterStatusRoutes } from './ui/cluster-status.ts';
 import { gossipStatusRoutes } from './ui/gossip-status.ts';
 import { remoteWorkRoutes } from './ui/remote-work.ts';
 import { statusPageRoutes } from './ui/status-page.ts';
 
-/** `openapi/document.ts` describes each of them, and does not compile without a description. */
+/** The router, the OpenAPI document and the types of `Api.json` in commands follow from this list. */
 export const allRoutes = {
   ...rootRoutes,
   ...aclRoutes,
@@ -66,4 +66,17 @@ export const allRoutes = {
   ...silenceRoutes,
   ...ackRoutes,
   ...coordinateRoutes,
-} satisfies Routes;
+} satisfies Record<string, DescribedRoute>;
+
+type RouteKey = keyof typeof allRoutes;
+type BodyOf<Key extends RouteKey> = (typeof allRoutes)[Key] extends DescribedRoute<infer Body> ? Body : never;
+
+/** The paths of the `GET` routes among `Key`, with any text for a parameter. */
+export type GetPath<Key = RouteKey> = Key extends `GET ${infer Prefix}{${string}}`
+  ? `${Prefix}${string}`
+  : Key extends `GET ${infer Path}`
+    ? Path
+    : never;
+
+/** The JSON of the response to `GET Path`. */
+export type JsonAt<Path> = { [Key in RouteKey]: Path extends GetPath<Key> ? BodyOf<Key> : never }[RouteKey];

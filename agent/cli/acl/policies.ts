@@ -2,11 +2,12 @@
 import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
+import type { Policy } from '../../http/consul/acl-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
-import { type Policy, printPolicy } from './print.ts';
+import { printPolicy } from './print.ts';
 
 interface PolicyOptions extends SharedOptions {
   readonly name?: string;
@@ -45,7 +46,7 @@ export function addPolicyCommands(policies: Command, io: Io): void {
       await printPolicy(JSON.parse(answer) as Policy, options, io);
     });
   add('list', 'List all policies.').action(async (options: SharedOptions) => {
-    const found = await apiOf(options, io).json<Policy[]>('/v1/acl/policies');
+    const found = await apiOf(options, io).json('/v1/acl/policies');
     if (options.format === 'json') return printJson(io, found);
     const rows = found.map(({ ID, Name, Description }) => [Name, ID, Description]);
     await printTable(io, ['Name', 'ID', 'Description'], rows);
@@ -95,11 +96,11 @@ async function readRules(text: string): Promise<string> {
 /** By the beginning of its id, or by its name. */
 async function find(api: Api, { id, name }: PolicyOptions): Promise<Policy> {
   if (id === undefined && name === undefined) throw new Exit(exitUsage, 'use --id or --name');
-  const found = (await api.json<Policy[]>('/v1/acl/policies')).filter(({ ID, Name }) =>
+  const found = (await api.json('/v1/acl/policies')).filter(({ ID, Name }) =>
     id === undefined ? Name === name : ID.startsWith(id),
   );
   const [only] = found;
-  if (only !== undefined && found.length === 1) return api.json<Policy>(`/v1/acl/policy/${only.ID}`);
+  if (only !== undefined && found.length === 1) return api.json(`/v1/acl/policy/${only.ID}`);
   throw new Exit(
     exitFailed,
     `${found.length === 0 ? 'no policy has' : 'several policies have'} the ${id === undefined ? `name "${name}"` : `id ${id}…`}`,

@@ -1,31 +1,8 @@
 /** Prints tokens and policies as Consul does. */
+
+import type { Policy, Token } from '../../http/consul/acl-schemas.ts';
 import { printJson, type SharedOptions } from '../common-options.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
-
-interface Link {
-  readonly ID: string;
-  readonly Name: string;
-}
-
-export interface Token {
-  readonly AccessorID: string;
-  readonly SecretID?: string;
-  readonly Description: string;
-  readonly Local: boolean;
-  readonly CreateTime: string;
-  readonly ExpirationTime?: string;
-  readonly Policies?: readonly Link[];
-  readonly ServiceIdentities?: ReadonlyArray<{ readonly ServiceName: string }>;
-  readonly NodeIdentities?: ReadonlyArray<{ readonly NodeName: string; readonly Datacenter: string }>;
-}
-
-export interface Policy {
-  readonly ID: string;
-  readonly Name: string;
-  readonly Description: string;
-  readonly Datacenters?: readonly string[] | null;
-  readonly Rules?: string;
-}
 
 function lines(
   fields: ReadonlyArray<readonly [label: string, value: string | undefined]>,
@@ -82,6 +59,6 @@ export async function printPolicy(policy: Policy, options: SharedOptions, io: Io
     ['Description', policy.Description],
     ['Datacenters', (policy.Datacenters ?? []).join(', ')],
   ] as const;
-  const rules = (policy.Rules ?? '').split('\n').map(stripControlChars).join('\n');
+  const rules = policy.Rules.split('\n').map(stripControlChars).join('\n');
   await io.print(`${lines(fields, 14)}Rules:\n${rules}\n`);
 }

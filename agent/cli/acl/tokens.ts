@@ -1,10 +1,11 @@
 /** `rollcall acl token …` */
 import { Command } from 'commander';
 import { anonymousId } from '../../../proto/acl/access.ts';
+import type { Token } from '../../http/consul/acl-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
-import { formatToken, printToken, type Token } from './print.ts';
+import { formatToken, printToken } from './print.ts';
 
 interface TokenOptions extends SharedOptions {
   readonly description?: string;
@@ -51,7 +52,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
       await printToken(JSON.parse(answer) as Token, options, io);
     });
   add('list', 'List all tokens.').action(async (options: SharedOptions) => {
-    const found = await apiOf(options, io).json<Token[]>('/v1/acl/tokens');
+    const found = await apiOf(options, io).json('/v1/acl/tokens');
     if (options.format === 'json') return printJson(io, found);
     await io.print(found.map(formatToken).join('\n'));
   });
@@ -111,7 +112,7 @@ function bodyOf(options: TokenOptions) {
 
 /** By the beginning of its accessor id. */
 async function find(api: Api, id: string): Promise<Token> {
-  const found = await api.json<Token[]>('/v1/acl/tokens');
+  const found = await api.json('/v1/acl/tokens');
   const beginning = id === 'anonymous' ? anonymousId : id.toLowerCase();
   const matches = found.filter(({ AccessorID }) => AccessorID.startsWith(beginning));
   const [only] = matches;

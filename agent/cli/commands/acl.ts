@@ -2,8 +2,9 @@
 import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
+import type { Token } from '../../http/consul/acl-schemas.ts';
 import { addPolicyCommands } from '../acl/policies.ts';
-import { printToken, type Token } from '../acl/print.ts';
+import { printToken } from '../acl/print.ts';
 import { addTokenCommands } from '../acl/tokens.ts';
 import { apiOf, type SharedOptions, withAgent } from '../common-options.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';

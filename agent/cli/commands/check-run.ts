@@ -1,14 +1,12 @@
 /** `rollcall check run ID`: makes an agent run a check now. The result changes the status like any other. */
 import { Command } from 'commander';
-import type { shapeLocalCheck, shapeRun } from '../../http/consul/json-shapes.ts';
+import type { ApiCheckRun } from '../../http/consul/agent-checks-schemas.ts';
+import type { ApiLocalCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError, parseJson, pathSegment } from '../http-api.ts';
 import { list, unknownName } from '../names.ts';
 import { checkResultLines } from '../output/format-check-result.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
-
-type RunResponse = ReturnType<typeof shapeRun>;
-type ApiCheck = Pick<ReturnType<typeof shapeLocalCheck>, 'CheckID' | 'ServiceID' | 'ServiceName' | 'Type'>;
 
 /** The agent responds when the run has ended, and the check has its own timeout. */
 const noTimeout = 0;
@@ -20,7 +18,7 @@ export function command(io: Io): Command {
     .addHelpText('after', '\nThe exit code is 0 if all results are passing, otherwise 1.')
     .action(async (id: string, options: SharedOptions) => {
       const api = apiOf(options, io);
-      const runs: RunResponse[] = [];
+      const runs: ApiCheckRun[] = [];
       for await (const run of runAll(api, id)) {
         runs.push(run);
         if (options.format === 'table') await io.print(formatRun(run, io));
@@ -31,12 +29,12 @@ export function command(io: Io): Command {
 }
 
 /** Runs the check, or each check of the service, one after the other. */
-async function* runAll(api: Api, name: string): AsyncGenerator<RunResponse> {
+async function* runAll(api: Api, name: string): AsyncGenerator<ApiCheckRun> {
   const run = async (id: string) => {
     const body = await api.put(`/v1/agent/check/run/${pathSegment(id)}`, {}, '', noTimeout);
-    return parseJson<RunResponse>(body, api.base);
+    return parseJson<ApiCheckRun>(body, api.base);
   };
-  let first: RunResponse;
+  let first: ApiCheckRun;
   try {
     first = await run(name);
   } catch (error) {
@@ -49,7 +47,7 @@ async function* runAll(api: Api, name: string): AsyncGenerator<RunResponse> {
 
 /** TTL checks cannot be run. Throws `unknownCheck` if there is nothing better to say. */
 async function checksOfService(api: Api, name: string, unknownCheck: HttpError): Promise<string[]> {
-  const checks = (await list<ApiCheck>(api, '/v1/agent/checks')) ?? [];
+  const checks = (await list<ApiLocalCheck>(api, '/v1/agent/checks')) ?? [];
   if (checks.length === 0) throw unknownCheck;
   const own = checks.filter(({ ServiceID, ServiceName }) => [ServiceID, ServiceName].includes(name));
   const found = own.filter(({ Type }) => Type !== 'ttl').map(({ CheckID }) => CheckID);
@@ -59,7 +57,7 @@ async function checksOfService(api: Api, name: string, unknownCheck: HttpError):
   throw unknownName('check or service', name, new Set(known.filter((each) => each !== '')));
 }
 
-function formatRun(run: RunResponse, { display }: Io): string {
+function formatRun(run: ApiCheckRun, { display }: Io): string {
   const lines = checkResultLines(
     stripControlChars(run.CheckID),
     {

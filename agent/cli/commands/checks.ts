@@ -2,7 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import type { shapeLocalCheck } from '../../http/consul/json-shapes.ts';
+import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { requireNode, unknownName, warnIfHidden } from '../names.ts';
@@ -12,10 +12,9 @@ import { wrap } from '../output/width.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
-type LocalCheck = ReturnType<typeof shapeLocalCheck>;
-type AddedKeys = 'RollcallStatus' | 'LastChange' | 'LastResult' | 'Restored';
-/** Agents of Consul have no added keys, and only `--local` has the last two. */
-export type ApiCheck = Omit<LocalCheck, AddedKeys> & Partial<Pick<LocalCheck, AddedKeys>>;
+type AddedKeys = 'RollcallStatus' | 'LastChange' | Exclude<keyof ApiLocalCheck, keyof CatalogCheck>;
+/** Agents of Consul lack the keys that rollcall adds, and only `--local` has those of a local check. */
+export type ApiCheck = Omit<ApiLocalCheck, AddedKeys> & Partial<Pick<ApiLocalCheck, AddedKeys>>;
 
 interface Options extends SharedOptions, WatchOptions {
   readonly local?: boolean;
@@ -91,9 +90,9 @@ function namesOf({ Node, ServiceID, ServiceName, CheckID, Name }: ApiCheck): str
   return [Node, ServiceID, ServiceName, CheckID, Name].filter(Boolean);
 }
 
-async function read(options: Options, api: Api): Promise<ApiCheck[]> {
-  if (options.local) return Object.values(await api.json<Record<string, ApiCheck>>('/v1/agent/checks'));
-  return api.json<ApiCheck[]>('/v1/health/state/any', options.stale ? { stale: '' } : {});
+async function read(options: Options, api: Api): Promise<readonly ApiCheck[]> {
+  if (options.local) return Object.values(await api.json('/v1/agent/checks'));
+  return api.json('/v1/health/state/any', options.stale ? { stale: '' } : {});
 }
 
 export function byWorst(a: ApiCheck, b: ApiCheck): number {

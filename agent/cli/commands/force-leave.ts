@@ -2,9 +2,8 @@
 import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { pathSegment } from '../http-api.ts';
-import { list, unknownName } from '../names.ts';
+import { memberNames, unknownName } from '../names.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
-import type { ApiMember } from './members.ts';
 
 const statusAlive = 1;
 const statusLeaving = 2;
@@ -21,12 +20,12 @@ export function command(io: Io): Command {
       const query = options.prune ? { prune: '' } : {};
       const api = apiOf(options, io);
       await api.put(`/v1/agent/force-leave/${pathSegment(node)}`, query).catch(async (error) => {
-        const names = (await list<ApiMember>(api, '/v1/agent/members'))?.map(({ Name }) => Name);
+        const names = await memberNames(api);
         throw names === undefined || names.includes(node) ? error : unknownName('node', node, names);
       });
       if (options.format === 'json') return printJson(io, { Node: node, Pruned: options.prune === true });
-      const members = await api.json<readonly ApiMember[]>('/v1/agent/members');
-      const status = members.find(({ Name }) => Name === node)?.Status;
+      const members = await api.json('/v1/agent/members');
+      const status = members?.find(({ Name }) => Name === node)?.Status;
       const isAlive = status === statusAlive || status === statusLeaving;
       const gone = options.prune ? 'was removed' : 'has left';
       const outcome = isAlive ? 'is alive and was not changed: force-leave is for failed members' : gone;

@@ -3,7 +3,7 @@
 import { Command } from 'commander';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import type { History } from '../../http/events/history.ts';
+import type { ApiHistory } from '../../http/events/history-schemas.ts';
 import { apiOf, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { type CheckNames, checksNamed, namesOf, unknownName, warnIfHidden } from '../names.ts';
@@ -42,7 +42,7 @@ async function showAll(name: string, options: Options, io: Io): Promise<void> {
   const { subjects, known } = await find(api, name);
   if (known.size === 0) await warnIfHidden(api, io);
   const wanted = subjects.slice(0, subjectsMax);
-  const shown: History[] = [];
+  const shown: ApiHistory[] = [];
   await io.progress(
     () => `Reading history ${shown.length + 1} of ${wanted.length}`,
     async () => {
@@ -57,7 +57,7 @@ async function showAll(name: string, options: Options, io: Io): Promise<void> {
 }
 
 /** Prints the first history with a timeline and the others as a table. */
-async function show([first, ...others]: readonly History[], { last }: Options, io: Io): Promise<void> {
+async function show([first, ...others]: readonly ApiHistory[], { last }: Options, io: Io): Promise<void> {
   await io.print(formatHistory(first!, last, io.display));
   if (others.length === 0) return;
   const header = ['Node', 'Check', 'Status', 'Since', 'Changes', 'Up'];
@@ -69,8 +69,8 @@ async function show([first, ...others]: readonly History[], { last }: Options, i
   );
 }
 
-function readHistory(api: Api, { node, check }: Subject, { since }: Options): Promise<History> {
-  return api.json<History>('/v1/events/history', { node, check: check === '' ? undefined : check, since });
+function readHistory(api: Api, { node, check }: Subject, { since }: Options): Promise<ApiHistory> {
+  return api.json('/v1/events/history', { node, check: check === '' ? undefined : check, since });
 }
 
 /**
@@ -81,8 +81,8 @@ async function find(
   api: Api,
   name: string,
 ): Promise<{ readonly subjects: readonly Subject[]; readonly known: ReadonlySet<string> }> {
-  const rows = await api.json<CheckNames[]>('/v1/health/state/any');
-  const nodes = (await api.json<{ Node: string }[]>('/v1/catalog/nodes')).map(({ Node }) => Node);
+  const rows = await api.json('/v1/health/state/any');
+  const nodes = (await api.json('/v1/catalog/nodes')).map(({ Node }) => Node);
   const checks = rows
     .filter(({ CheckID }) => !hasNoEvents(CheckID))
     .toSorted((a, b) => a.Node.localeCompare(b.Node) || a.CheckID.localeCompare(b.CheckID));

@@ -8,7 +8,7 @@ import { type WatchOptions, watch, withWatch } from '../watch.ts';
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command())).action((options: SharedOptions & WatchOptions) =>
     watch(options, io, async (screen) => {
-      const info = await apiOf(options, screen).json<Record<string, unknown>>('/v1/agent/info');
+      const info = await apiOf(options, screen).json('/v1/agent/info');
       await (options.format === 'json' ? printJson(screen, info) : screen.print(formatFacts(info)));
     }),
   );

@@ -1,25 +1,17 @@
 /** `rollcall keyring …` */
 import { Command } from 'commander';
 import { joinNames } from '../../../proto/text/join-names.ts';
+import type { Rotation } from '../../http/consul/keyring-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
-import { type Rotation, watchRotation } from '../watch-key-rotation.ts';
+import { watchRotation } from '../watch-key-rotation.ts';
 
 interface RotateOptions extends SharedOptions {
   readonly to?: string;
   readonly resume?: boolean;
   readonly abort?: boolean;
   readonly status?: boolean;
-}
-
-/** Response of `GET /v1/operator/keyring` as in Consul. `Rings` is an addition: the keys of each member, primary first. */
-interface Keyrings {
-  readonly Keys: Readonly<Record<string, number>>;
-  readonly PrimaryKeys: Readonly<Record<string, number>>;
-  readonly NumNodes: number;
-  readonly Messages?: Readonly<Record<string, string>>;
-  readonly Rings: Readonly<Record<string, readonly string[]>>;
 }
 
 const path = '/v1/operator/keyring';
@@ -68,10 +60,10 @@ export function command(io: Io): Command {
 }
 
 async function list(options: SharedOptions, io: Io): Promise<void> {
-  const [pool] = await apiOf(options, io).json<Keyrings[]>(path, { rings: '' });
+  const [pool] = await apiOf(options, io).json(path, { rings: '' });
   if (pool === undefined) throw new Exit(exitFailed, 'the agent returned no keyring');
   if (options.format === 'json') return printJson(io, pool);
-  const { Keys, NumNodes, Messages = {}, Rings } = pool;
+  const { Keys, NumNodes, Messages = {}, Rings = {} } = pool;
   const rings = Object.entries(Rings);
   const rows = Object.entries(Keys).map(([key, count]) => {
     const primaries = rings.filter(([, [primary]]) => primary === key).length;
@@ -88,13 +80,13 @@ async function rotate(options: RotateOptions, io: Io): Promise<void> {
   if ([options.to, options.resume, options.abort, options.status].filter(Boolean).length > 1) {
     throw new Exit(exitUsage, 'use only one of --to, --resume, --abort and --status');
   }
-  if (options.status) return showRotation(await api.json<Rotation>(rotationPath), options, io);
+  if (options.status) return showRotation(await api.json(rotationPath), options, io);
   if (options.abort) await api.delete(rotationPath);
   else if (options.resume) await api.put(rotationPath, { resume: '' });
   else await api.put(rotationPath, {}, JSON.stringify(options.to === undefined ? {} : { Key: options.to }));
   const end = await io.progress('Rotating the key', () =>
     watchRotation(
-      () => api.json<Rotation>(rotationPath),
+      () => api.json(rotationPath),
       (line) => (options.format === 'json' ? Promise.resolve() : io.print(`${line}\n`)),
     ),
   );

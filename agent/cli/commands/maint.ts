@@ -2,7 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
-import type { shapeLocalCheck } from '../../http/consul/json-shapes.ts';
+import type { ApiLocalService } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
 import { list, unknownName } from '../names.ts';
@@ -15,8 +15,6 @@ interface Options extends SharedOptions {
   readonly service?: string;
   readonly reason?: string;
 }
-
-type ApiCheck = ReturnType<typeof shapeLocalCheck>;
 
 export function command(io: Io): Command {
   return withAgent(new Command())
@@ -52,7 +50,7 @@ async function set(options: Options, io: Io): Promise<void> {
 
 /** A name stands for all instances on this agent. */
 async function serviceIds(api: Api, name: string): Promise<string[]> {
-  const services = (await list<{ ID: string; Service: string }>(api, '/v1/agent/services')) ?? [];
+  const services = (await list<ApiLocalService>(api, '/v1/agent/services')) ?? [];
   if (services.length === 0 || services.some(({ ID }) => ID === name)) return [name];
   const ids = services.filter(({ Service }) => Service === name).map(({ ID }) => ID);
   if (ids.length > 0) return ids;
@@ -64,7 +62,7 @@ async function serviceIds(api: Api, name: string): Promise<string[]> {
 }
 
 async function show(options: Options, io: Io): Promise<void> {
-  const checks = Object.values(await apiOf(options, io).json<Record<string, ApiCheck>>('/v1/agent/checks'));
+  const checks = Object.values(await apiOf(options, io).json('/v1/agent/checks'));
   const found = checks.flatMap(({ CheckID, Node, Notes }) => {
     if (CheckID === nodeMaintenance) return [{ Node, Service: '', Reason: Notes }];
     if (!CheckID.startsWith(serviceMaintenancePrefix)) return [];

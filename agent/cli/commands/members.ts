@@ -2,14 +2,12 @@
 
 import { Command, Option } from 'commander';
 import { formatAddress } from '../../../proto/text/address.ts';
-import type { shapeMember } from '../../http/consul/json-shapes.ts';
+import type { ApiMember } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { nodesHidden } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import type { Io } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
-
-export type ApiMember = ReturnType<typeof shapeMember>;
 
 const states = ['none', 'alive', 'leaving', 'left', 'failed'];
 
@@ -24,7 +22,7 @@ export function command(io: Io): Command {
 }
 
 async function show(options: Options, io: Io): Promise<void> {
-  const all = (await apiOf(options, io).json<ApiMember[] | null>('/v1/agent/members')) ?? [];
+  const all = (await apiOf(options, io).json('/v1/agent/members')) ?? [];
   if (all.length === 0) await io.printError(`rollcall: ${nodesHidden}\n`);
   const members = all
     .filter((member) => options.status === undefined || stateOf(member) === options.status)

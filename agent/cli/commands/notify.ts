@@ -2,39 +2,13 @@
 
 import { Command } from 'commander';
 import { formatDuration } from '../../../proto/text/duration.ts';
+import type { ApiNotification, Retried } from '../../http/notify/status-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { timeOrAge } from '../output/age.ts';
 import { firstLine, formatTable } from '../output/table.ts';
 import { type Io, isTerminal, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 import { testCommand } from './notify-test.ts';
-
-interface ApiReceiver {
-  readonly Name: string;
-  readonly Reachable: boolean;
-  readonly Waiting: number;
-  readonly OldestWaiting: string;
-  readonly OpenIncidents: number;
-  readonly Delivered: number;
-  readonly Failed: number;
-  readonly LastError: string;
-}
-
-interface ApiResult {
-  readonly Time: string;
-  readonly Receiver: string;
-  readonly Kind: string;
-  readonly Title: string;
-  readonly Result: string;
-  readonly Detail: string;
-}
-
-interface ApiStatus {
-  readonly Configured: boolean;
-  readonly Lag: number;
-  readonly Receivers: readonly ApiReceiver[];
-  readonly Recent: readonly ApiResult[];
-}
 
 interface FailedOptions extends SharedOptions {
   readonly retry?: boolean;
@@ -62,7 +36,7 @@ export function command(io: Io): Command {
 const shownMax = 10;
 
 async function status(options: SharedOptions, io: Io): Promise<void> {
-  const found = await apiOf(options, io).json<ApiStatus>('/v1/notify/status');
+  const found = await apiOf(options, io).json('/v1/notify/status');
   if (options.format === 'json') return printJson(io, found);
   if (!found.Configured) {
     await io.print('The leader has no receivers: add `notify` to the configuration of the servers.\n');
@@ -90,17 +64,17 @@ async function status(options: SharedOptions, io: Io): Promise<void> {
 async function failed({ retry, ...options }: FailedOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
   if (retry) {
-    const { Count } = JSON.parse(await api.put('/v1/notify/retry')) as { readonly Count: number };
+    const { Count } = JSON.parse(await api.put('/v1/notify/retry')) as Retried;
     if (options.format === 'json') return printJson(io, { Count });
     await io.print(`Sending ${Count} notifications again: see \`rollcall notify status\`.\n`);
     return;
   }
-  const found = await api.json<readonly ApiResult[]>('/v1/notify/failed');
+  const found = await api.json('/v1/notify/failed');
   if (options.format === 'json') return printJson(io, found);
   await io.print(found.length === 0 ? 'No notification has failed.\n' : resultTable(found, io));
 }
 
-function resultTable(results: readonly ApiResult[], { display }: Io): string {
+function resultTable(results: readonly ApiNotification[], { display }: Io): string {
   const rows = results.map(({ Time, Receiver, Kind, Title, Result, Detail }) => [
     timeOrAge(Time, display),
     Receiver,

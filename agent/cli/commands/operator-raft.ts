@@ -2,18 +2,11 @@
 
 import { Command } from 'commander';
 import { suggest } from '../../../proto/text/suggest.ts';
+import type { RaftServer } from '../../http/consul/operator-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
-
-interface ApiServer {
-  readonly ID: string;
-  readonly Node: string;
-  readonly Address: string;
-  readonly Leader: boolean;
-  readonly Voter: boolean;
-}
 
 interface ListOptions extends SharedOptions, WatchOptions {
   readonly stale?: boolean;
@@ -78,13 +71,13 @@ async function list(options: ListOptions, io: Io): Promise<void> {
   await printTable(io, ['Node', 'ID', 'Address', 'State', 'Voter'], rows, { optional: ['ID'] });
 }
 
-async function servers(options: ListOptions, io: Io): Promise<readonly ApiServer[]> {
+async function servers(options: ListOptions, io: Io): Promise<readonly RaftServer[]> {
   const query = options.stale ? { stale: '' } : {};
   const path = '/v1/operator/raft/configuration';
-  return (await apiOf(options, io).json<{ Servers: readonly ApiServer[] }>(path, query)).Servers;
+  return (await apiOf(options, io).json(path, query)).Servers;
 }
 
-async function find(server: string, options: SharedOptions, io: Io): Promise<ApiServer> {
+async function find(server: string, options: SharedOptions, io: Io): Promise<RaftServer> {
   const all = await servers(options, io);
   const found = all.filter(({ ID, Node, Address }) => [ID, Node, Address].includes(server));
   if (found.length === 1) return found[0]!;

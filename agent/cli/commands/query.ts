@@ -1,6 +1,7 @@
 /** `rollcall query NAME [PAYLOAD]`: sends a Serf query and prints the responses. */
 
 import { Command } from 'commander';
+import type { QueryResponses } from '../../http/consul/serf-query-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import { parseJson, pathSegment, type Query } from '../http-api.ts';
 import { requireNode } from '../names.ts';
@@ -12,11 +13,6 @@ interface Options extends SharedOptions {
   readonly ack?: boolean;
   readonly relay?: number;
   readonly timeout?: string;
-}
-
-interface Result {
-  readonly Acks: readonly string[];
-  readonly Answers: readonly { readonly From: string; readonly Payload: string | null }[];
 }
 
 export function command(io: Io): Command {
@@ -35,7 +31,7 @@ export function command(io: Io): Command {
       const body = await io.progress('Waiting for responses', () =>
         api.put(path, queryOf(options), payload ?? ''),
       );
-      const result = parseJson<Result>(body, api.base);
+      const result = parseJson<QueryResponses>(body, api.base);
       if (options.format === 'json') return printJson(io, result);
       await io.print(formatResponses(result, options.ack === true));
     });
@@ -52,7 +48,7 @@ function queryOf({ node, tag, ack, relay, timeout }: Options): Query {
 }
 
 /** Each line starts with the name of the member. */
-function formatResponses({ Acks, Answers }: Result, withAcks: boolean): string {
+function formatResponses({ Acks, Answers }: QueryResponses, withAcks: boolean): string {
   const acks = withAcks ? [...Acks].sort().map((name) => `${name} received the query`) : [];
   const responses = Answers.flatMap(({ From, Payload }) => {
     const text = Buffer.from(Payload ?? '', 'base64').toString('utf8');

@@ -2,7 +2,7 @@
 
 import { Command, InvalidArgumentError } from 'commander';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import type { SilenceJson } from '../../http/notify/silences.ts';
+import type { AddedSilence, ApiSilence } from '../../http/notify/silences-schemas.ts';
 import { apiOf, durationMs, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { type Api, parseJson, pathSegment } from '../http-api.ts';
 import { catalogChecks, checksNamed, requireNode } from '../names.ts';
@@ -73,10 +73,7 @@ async function add(options: AddOptions, io: Io): Promise<void> {
   const match = { Node: node, Service: service, Check: check, Tag: tag, Labels: label };
   const when = { For: options.for, Start: start, Cron: cron, Timezone: timezone, End: end };
   const body = JSON.stringify({ ...match, ...when, By: by, Reason: reason });
-  const added = parseJson<SilenceJson & { Nodes: number; Checks: number }>(
-    await api.put('/v1/silences', {}, body),
-    api.base,
-  );
+  const added = parseJson<AddedSilence>(await api.put('/v1/silences', {}, body), api.base);
   if (options.format === 'json') return printJson(io, added);
   await io.print(
     `Silence ${added.ID} (${stateOf(added, io)}) applies to ${added.Nodes} nodes and ${added.Checks} checks.\n`,
@@ -104,7 +101,7 @@ async function resolveNames(
 }
 
 async function list(options: SharedOptions & { all?: boolean }, io: Io): Promise<void> {
-  const silences = await apiOf(options, io).json<SilenceJson[]>('/v1/silences');
+  const silences = await apiOf(options, io).json('/v1/silences');
   const shown = silences.filter((each) => options.all || each.ActiveUntil !== '' || each.Next !== '');
   if (options.format === 'json') return printJson(io, shown);
   if (shown.length === 0) return io.print('There are no silences.\n');
@@ -112,7 +109,7 @@ async function list(options: SharedOptions & { all?: boolean }, io: Io): Promise
   await printTable(io, ['Id', 'State', 'Match', 'By', 'Reason'], rows, { optional: ['By'] });
 }
 
-function stateOf({ ActiveUntil, Next }: SilenceJson, { display }: Io): string {
+function stateOf({ ActiveUntil, Next }: ApiSilence, { display }: Io): string {
   if (isTerminal(display) && (ActiveUntil || Next)) {
     const minutes = Math.max(1, Math.round((Date.parse(ActiveUntil || Next) - Date.now()) / 60_000));
     const time = formatDuration(minutes * 60_000)
@@ -129,7 +126,7 @@ function timeOf(iso: string): string {
   return `${iso.slice(0, 16).replace('T', ' ')}Z`;
 }
 
-function matchOf({ Node, Service, Check, Tag, Labels }: SilenceJson): string {
+function matchOf({ Node, Service, Check, Tag, Labels }: ApiSilence): string {
   const names = { node: Node, service: Service, check: Check, tag: Tag, ...Labels };
   return Object.entries(names)
     .filter(([, pattern]) => pattern !== '')

@@ -3,7 +3,6 @@
 import { Command } from 'commander';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
-import type { ClusterStatus } from '../../http/ui/cluster-status.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { makeClient, readLocal, withExitErrors } from '../events/event-client.ts';
 import { type Api, HttpError } from '../http-api.ts';
@@ -41,7 +40,7 @@ export function command(io: Io): Command {
 
 /** Without a leader, a server still returns its event log, but new failures are missing in it. */
 async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
-  const status = await api.json<ClusterStatus>('/v1/status/cluster').catch(() => null);
+  const status = await api.json('/v1/status/cluster').catch(() => null);
   return (
     status?.Leader === '' && (await readLocal(api, { node: [node], kind: ['node.failed'] }, 1)).length > 0
   );

@@ -78,7 +78,7 @@ export function readLocal(
   last: number,
 ): Promise<readonly LocalEvent[]> {
   const query = { kind, node, service, check, status, filter, limit: String(last) };
-  return api.json<LocalEvent[]>('/v1/events/local', query);
+  return api.json('/v1/events/local', query);
 }
 
 /** Options that select events. They have the names of the HTTP API's parameters. */

@@ -1,7 +1,7 @@
 /** Prints the history of a node or check: a summary, a timeline and a table of status changes. */
 
 import { formatDuration } from '../../../proto/text/duration.ts';
-import type { History } from '../../http/events/history.ts';
+import type { ApiHistory } from '../../http/events/history-schemas.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { timeOrAge } from './age.ts';
 import { firstLine, formatTable } from './table.ts';
@@ -19,7 +19,7 @@ const cells: ReadonlyArray<readonly [cell: string, statuses: readonly string[]]>
 ];
 
 /** Ends with a newline. */
-export function formatHistory(history: History, spansShown: number, display = plainDisplay): string {
+export function formatHistory(history: ApiHistory, spansShown: number, display = plainDisplay): string {
   const { Node, Check, Since, Until, Changes, Uptime, Truncated, Spans } = history;
   const name = stripControlChars(Check === '' ? Node : `${Node}/${Check}`);
   const changes = Changes === 1 ? '1 change' : `${Changes} changes`;
@@ -41,7 +41,7 @@ export function formatHistory(history: History, spansShown: number, display = pl
   return `${lines.join('\n')}${formatTable(['From', 'Status', 'For', 'Event', 'Output'], rows, { display, optional: ['Event'] })}`;
 }
 
-function leaderlessLines({ Leaderless }: History): string[] {
+function leaderlessLines({ Leaderless }: ApiHistory): string[] {
   const newest = Leaderless.at(-1);
   if (newest === undefined) return [];
   const times = Leaderless.length === 1 ? '' : ` (and ${Leaderless.length - 1} times before)`;
@@ -52,14 +52,14 @@ function leaderlessLines({ Leaderless }: History): string[] {
 
 /** Cells of a table row. */
 export function summaryRow(
-  { Node, Check, Status, StatusSince, Changes, Uptime }: History,
+  { Node, Check, Status, StatusSince, Changes, Uptime }: ApiHistory,
   display: Display,
 ): string[] {
   return [Node, Check, statusText(Status), timeOrAge(StatusSince, display), String(Changes), percent(Uptime)];
 }
 
 /** `···──────█──`: each cell is an equal part of the time. */
-function timeline({ Since, Until, Spans }: History): string {
+function timeline({ Since, Until, Spans }: ApiHistory): string {
   const sinceMs = Date.parse(Since);
   const cellMs = Math.max(1, Date.parse(Until) - sinceMs) / lineWidth;
   const badness = new Array<number>(lineWidth).fill(0);

@@ -2,9 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { ClusterStatus } from '../../http/ui/cluster-status.ts';
+import type { ApiMember } from '../../http/consul/row-schemas.ts';
+import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 import { type ApiCheck, byWorst } from '../commands/checks.ts';
-import type { ApiMember } from '../commands/members.ts';
 import { makeClient, withExitErrors } from '../events/event-client.ts';
 import type { Api } from '../http-api.ts';
 
@@ -51,11 +51,11 @@ export class ClusterData {
       }
     };
     await Promise.all([
-      repeat(this.status, () => api.json<ClusterStatus>('/v1/status/cluster')),
+      repeat(this.status, () => api.json('/v1/status/cluster')),
       repeat(this.checks, async () =>
-        (await api.json<ApiCheck[]>('/v1/health/state/any', { stale: '' })).sort(byWorst),
+        (await api.json('/v1/health/state/any', { stale: '' })).toSorted(byWorst),
       ),
-      repeat(this.members, async () => (await api.json<ApiMember[] | null>('/v1/agent/members')) ?? []),
+      repeat(this.members, async () => (await api.json('/v1/agent/members')) ?? []),
       repeat(this.events, () => readEvents(api, signal)),
     ]);
   }

@@ -1,5 +1,5 @@
 /** The first lines of `rollcall top`: leader, counts, and a banner while the data is not current. */
-import type { ClusterStatus } from '../../http/ui/cluster-status.ts';
+import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 import { statusOf } from '../commands/checks.ts';
 import { stateOf } from '../commands/members.ts';
 import { clockTime, staleSince } from '../output/age.ts';

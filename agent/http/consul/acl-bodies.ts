@@ -10,8 +10,8 @@ import { duration } from '../../../proto/schema/definitions/fields.ts';
 import { isUuid, makeUuid } from '../../../proto/text/uuid.ts';
 import { parseRules } from '../../acl/parse-rules.ts';
 import { parseJsonBody } from '../body.ts';
-import { decodeBody } from '../body-schemas.ts';
 import { error500 } from '../consul-errors.ts';
+import { decodeBody } from '../decode-body.ts';
 import type { ApiRequest } from '../request.ts';
 
 const text = z.string().optional();

@@ -1,6 +1,7 @@
 /** Tokens and policies in the JSON form of Consul. */
 import { createHash } from 'node:crypto';
 import type { RpcCalls } from '../../../proto/rpc.ts';
+import type { ListedPolicy, Policy, Token } from './acl-schemas.ts';
 
 type AclList = RpcCalls['acl.list']['answer'];
 export type TokenRow = AclList['tokens'][number];
@@ -12,7 +13,7 @@ function shownIfFilled(key: string, list: readonly unknown[]): Record<string, un
 }
 
 /** `secret` null: without the key, as in lists. */
-export function shapeToken(row: TokenRow, policies: readonly PolicyRow[], secret: string | null) {
+export function shapeToken(row: TokenRow, policies: readonly PolicyRow[], secret: string | null): Token {
   const links = row.policyIds.map((id) => ({
     ID: id,
     Name: policies.find((one) => one.id === id)?.name ?? '',
@@ -45,7 +46,7 @@ export function shapeToken(row: TokenRow, policies: readonly PolicyRow[], secret
   };
 }
 
-export function shapePolicy({ id, name, description, rules, datacenters, ...row }: PolicyRow) {
+export function shapePolicy({ id, name, description, rules, datacenters, ...row }: PolicyRow): Policy {
   return {
     ID: id,
     Name: name,
@@ -58,7 +59,7 @@ export function shapePolicy({ id, name, description, rules, datacenters, ...row 
   };
 }
 
-export function shapeListedPolicy(row: PolicyRow) {
+export function shapeListedPolicy(row: PolicyRow): ListedPolicy {
   const { Rules: _, ...shown } = shapePolicy(row);
   return { ...shown, Datacenters: row.datacenters.length === 0 ? null : row.datacenters };
 }

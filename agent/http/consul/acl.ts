@@ -8,7 +8,8 @@ import { secretOf } from '../access/authorize.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { Handler, RouteAccess, RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type Handler, type Route, type RouteAccess, type RouteContext } from '../route.ts';
+import type { BootstrapToken, ListedPolicy, Policy, Token } from './acl-schemas.ts';
 import { shapeListedPolicy, shapePolicy, shapeToken, type TokenRow } from './acl-shapes.ts';
 
 const bodies = lazyImport(() => import('./acl-bodies.ts'));
@@ -16,7 +17,7 @@ const bodies = lazyImport(() => import('./acl-bodies.ts'));
 const managementPolicyId = '00000000-0000-0000-0000-000000000001';
 
 /** Without access control, Consul answers all of them with status 401. */
-function aclRoute(access: RouteAccess, handler: Handler): { access: RouteAccess; handler: Handler } {
+function aclRoute<Body>(access: RouteAccess, handler: Handler<Body>): Route<Body> {
   return {
     access,
     handler: (request, context) => {
@@ -26,9 +27,11 @@ function aclRoute(access: RouteAccess, handler: Handler): { access: RouteAccess;
   };
 }
 
-const emptyList: Handler = () => json([], { 'X-Consul-Index': '1' });
+const emptyList: Handler<never[]> = () => json([], { 'X-Consul-Index': '1' });
 
-export const aclRoutes = {
+const schemas = () => import('./acl-schemas.ts');
+
+export const aclRoutes = defineRoutes(schemas, {
   // Allowed once, before there is any token.
   'PUT /v1/acl/bootstrap': aclRoute('anyone', bootstrap),
   'GET /v1/acl/tokens': aclRoute('acl:read', listTokens),
@@ -54,10 +57,10 @@ export const aclRoutes = {
   }),
   'GET /v1/acl/auth-methods': aclRoute('acl:read', emptyList),
   'GET /v1/acl/binding-rules': aclRoute('acl:read', emptyList),
-} satisfies Routes;
+});
 
 /** Body `{"BootstrapSecret": UUID}` or none. With the secret of an existing management token, nothing changes. */
-async function bootstrap(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function bootstrap(request: ApiRequest, context: RouteContext): Promise<ApiResponse<BootstrapToken>> {
   const { random, rpc } = context;
   const secret = (await bodies()).parseBootstrap(request) || makeUuid(random);
   const token: TokenInput = {
@@ -94,7 +97,7 @@ function found<Row>(row: Row | undefined): Row {
 }
 
 /** `?policy=ID` selects the tokens with this policy. */
-async function listTokens(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function listTokens(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token[]>> {
   const { tokens, policies, headers } = await read(context);
   const policy = request.get('policy');
   const wanted = tokens.filter(({ policyIds }) => policy === '' || policyIds.includes(policy));
@@ -104,14 +107,14 @@ async function listTokens(request: ApiRequest, context: RouteContext): Promise<A
   );
 }
 
-async function showToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function showToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token>> {
   const { tokens, policies, headers } = await read(context);
   const row = found(tokens.find(({ accessorId }) => accessorId === request.param.toLowerCase()));
   return json(shapeToken(row, policies, (await bodies()).hiddenSecret), headers);
 }
 
 /** Every token may read itself. */
-async function ownToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function ownToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token>> {
   const secret = context.acl!.secretFor(secretOf(request));
   if (secret === '') throw new ExpectedError('TOKEN_UNKNOWN');
   const { token, policies, index } = await context.rpc.call('acl.self', { secret });
@@ -119,13 +122,13 @@ async function ownToken(request: ApiRequest, context: RouteContext): Promise<Api
 }
 
 /** `PUT /v1/acl/token/ACCESSOR`, and `/clone` after it. */
-async function changeToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function changeToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token>> {
   const [accessorId = '', action = ''] = request.param.split('/');
   if (action === 'clone') return cloneToken(request, context, accessorId.toLowerCase());
   return putToken(request, context, accessorId.toLowerCase());
 }
 
-async function putToken(request: ApiRequest, context: RouteContext, id: string): Promise<ApiResponse> {
+async function putToken(request: ApiRequest, context: RouteContext, id: string): Promise<ApiResponse<Token>> {
   const { random, clock } = context;
   const { parseToken, hiddenSecret } = await bodies();
   const { token, secret } = parseToken(request, id, { random, nowMs: clock.wallMs() });
@@ -137,7 +140,7 @@ async function writeToken(
   token: TokenInput,
   create: boolean,
   secret: string,
-): Promise<ApiResponse> {
+): Promise<ApiResponse<Token>> {
   const command = { kind: 'acl.token.put', v: 1, token, create } as const;
   await context.rpc.call('acl.write', { command }).catch(rethrowAs500);
   const { tokens, policies } = await read(context);
@@ -147,7 +150,11 @@ async function writeToken(
 const byAccessor = (id: string) => (row: TokenRow) => row.accessorId === id;
 
 /** A new token with the same rights; the body may have another description. */
-async function cloneToken(request: ApiRequest, context: RouteContext, id: string): Promise<ApiResponse> {
+async function cloneToken(
+  request: ApiRequest,
+  context: RouteContext,
+  id: string,
+): Promise<ApiResponse<Token>> {
   const { random, clock } = context;
   const row = found((await read(context)).tokens.find(byAccessor(id)));
   const { token, secret } = (await bodies()).parseToken(request, '', { random, nowMs: clock.wallMs() });
@@ -163,7 +170,7 @@ async function cloneToken(request: ApiRequest, context: RouteContext, id: string
   return writeToken(context, copy, true, secret);
 }
 
-async function deleteToken(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function deleteToken(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<boolean>> {
   const accessorId = request.param.toLowerCase();
   if (accessorId === request.access.accessorId) {
     const message = "Deletion of the request's authorization token is not permitted";
@@ -174,26 +181,33 @@ async function deleteToken(request: ApiRequest, { rpc }: RouteContext): Promise<
   return json(true);
 }
 
-async function listPolicies(_request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function listPolicies(
+  _request: ApiRequest,
+  context: RouteContext,
+): Promise<ApiResponse<ListedPolicy[]>> {
   const { policies, headers } = await read(context);
   return json(policies.map(shapeListedPolicy), headers);
 }
 
 /** By id, or by name after `/v1/acl/policy/name/`. */
-async function showPolicy(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function showPolicy(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Policy>> {
   const { policies, headers } = await read(context);
   const key = request.path.startsWith('/v1/acl/policy/name/') ? 'name' : 'id';
   return json(shapePolicy(found(policies.find((row) => row[key] === request.param))), headers);
 }
 
-async function putPolicy(request: ApiRequest, context: RouteContext, id: string): Promise<ApiResponse> {
+async function putPolicy(
+  request: ApiRequest,
+  context: RouteContext,
+  id: string,
+): Promise<ApiResponse<Policy>> {
   const command = (await bodies()).parsePolicy(request, id, context.random);
   await context.rpc.call('acl.write', { command }).catch(rethrowAs500);
   const { policies } = await read(context);
   return json(shapePolicy(found(policies.find((row) => row.id === command.policy.id))));
 }
 
-async function deletePolicy(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function deletePolicy(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<boolean>> {
   const command = { kind: 'acl.policy.delete', v: 1, id: request.param } as const;
   await rpc.call('acl.write', { command }).catch(rethrowAs500);
   return json(true);

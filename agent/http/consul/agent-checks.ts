@@ -1,12 +1,14 @@
 /** `/v1/agent/check…`: the checks of this host, and the TTL checks that API clients update. */
 import { ExpectedError } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import { runsPrograms } from '../../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
-import { parseBody } from '../body.ts';
+import { parseBody, parseDefinition } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { Handler, RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
+import type { ApiCheckRun } from './agent-checks-schemas.ts';
 import { applyFilter, checkFields } from './filter-fields.ts';
 import { shapeLocalCheck, shapeRun } from './json-shapes.ts';
 import {
@@ -15,10 +17,13 @@ import {
   requireOwnerWrite,
   requireReplacedChecks,
 } from './local-access.ts';
+import type { ApiLocalCheck } from './row-schemas.ts';
 
 type Status = 'passing' | 'warning' | 'critical';
 
-export const agentCheckRoutes = {
+const schemas = lazyImport(() => import('./agent-checks-schemas.ts'));
+
+export const agentCheckRoutes = defineRoutes(schemas, {
   'GET /v1/agent/checks': { access: { filtered: ['node:read', 'service:read'] }, handler: list },
   'PUT /v1/agent/check/register': {
     access: { inHandler: ['node:write', 'service:write'] },
@@ -48,10 +53,10 @@ export const agentCheckRoutes = {
     access: { inHandler: ['node:write', 'service:write', 'check:write'] },
     handler: persisted(update),
   },
-} satisfies Routes;
+});
 
 /** Responds after the change is on disk: a crash must not undo what the client believes to be done. */
-export function persisted(handler: Handler): Handler {
+export function persisted<Body>(handler: Handler<Body>): Handler<Body> {
   return async (request, context) => {
     const response = await handler(request, context);
     await context.saved();
@@ -59,7 +64,10 @@ export function persisted(handler: Handler): Handler {
   };
 }
 
-async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function list(
+  request: ApiRequest,
+  context: RouteContext,
+): Promise<ApiResponse<Record<string, ApiLocalCheck>>> {
   const { facts, local, clock } = context;
   const { access } = request;
   const canRead = ({ serviceName }: { readonly serviceName: string }) =>
@@ -75,7 +83,7 @@ async function list(request: ApiRequest, context: RouteContext): Promise<ApiResp
 }
 
 async function register(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
-  const definition = await parseBody(request, 'check');
+  const definition = parseDefinition(request, (await schemas()).parseCheckDefinition);
   rejectScripts([definition], context);
   const { serviceId } = definition;
   if (serviceId !== '' && !context.local.services().some(({ id }) => id === serviceId)) {
@@ -104,7 +112,7 @@ function deregister(request: ApiRequest, context: RouteContext): ApiResponse {
 }
 
 /** Runs the check now. Consul has no such endpoint. */
-async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiCheckRun>> {
   const id = request.required('CheckID missing', 500);
   requireCheckUpdate(request, context, id);
   const result = await context.local.runCheck(id);
@@ -121,7 +129,7 @@ function setTtlStatus(status: Status): Handler {
 }
 
 async function update(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
-  const { status, output } = await parseBody(request, 'ttlUpdate');
+  const { status, output } = await parseBody(request, (await schemas()).ttlUpdate);
   if (!isStatus(status)) throw new ExpectedError('BAD_REQUEST', `Invalid check status: '${status}'`);
   return updateTtl(request, context, status || 'passing', output);
 }

@@ -5,31 +5,34 @@ import type { OwnService } from '../../../proto/schema/catalog.ts';
 import type { LocalCheck } from '../../local/types.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { consulStatus, type PendingStatus, shapeLocalCheck, shapeLocalService } from './json-shapes.ts';
+import type { LocalHealth } from './row-schemas.ts';
 
 /** HTTP status by aggregated status. The first one that any check has is that of the service. */
 const httpStatuses = { maintenance: 503, critical: 503, warning: 429, passing: 200 } as const;
 type AggregatedStatus = keyof typeof httpStatuses;
 
-export const agentHealthRoutes = {
+const schemas = () => import('./agent-health-schemas.ts');
+
+export const agentHealthRoutes = defineRoutes(schemas, {
   'GET /v1/agent/health/service/id/{service_id}': { access: { inHandler: ['service:read'] }, handler: byId },
   'GET /v1/agent/health/service/name/{service}': { access: { inHandler: ['service:read'] }, handler: byName },
-} satisfies Routes;
+});
 
-function byId(request: ApiRequest, context: RouteContext): ApiResponse {
+function byId(request: ApiRequest, context: RouteContext): ApiResponse<LocalHealth> {
   const id = request.required('Bad request: Missing serviceID', 500);
   const service = context.local.services().find((own) => own.id === id);
   request.access.require('service:read', service?.name ?? id);
   if (service === undefined) {
-    const body = { AggregatedStatus: 'critical', Service: null, Checks: null };
+    const body = { AggregatedStatus: 'critical', Service: null, Checks: null } as const;
     return respond(request, 404, `ServiceId ${id} not found`, body);
   }
   const health = healthOf(service, context);
   return respond(request, httpStatuses[health.AggregatedStatus], health.AggregatedStatus, health);
 }
 
-function byName(request: ApiRequest, context: RouteContext): ApiResponse {
+function byName(request: ApiRequest, context: RouteContext): ApiResponse<LocalHealth[]> {
   const name = request.required('Bad request: Missing service Name', 500);
   request.access.require('service:read', name);
   const services = context.local.services().filter((own) => own.name === name);
@@ -39,7 +42,7 @@ function byName(request: ApiRequest, context: RouteContext): ApiResponse {
   return respond(request, httpStatuses[worst], worst, health);
 }
 
-function respond(request: ApiRequest, status: number, reason: string, body: unknown): ApiResponse {
+function respond<Body>(request: ApiRequest, status: number, reason: string, body: Body): ApiResponse<Body> {
   // The reason may contain a name from the path, with characters that a header cannot have.
   const headers = { 'X-Consul-Reason': reason.replace(/[^ -~]+/g, encodeURIComponent) };
   const isText = request.get('format') === 'text' || request.header('accept').startsWith('text/plain');

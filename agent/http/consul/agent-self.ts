@@ -5,11 +5,12 @@ import { consulRevision, consulVersion } from '../../../proto/version.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
 import type { HttpContext } from '../context.ts';
+import type { AgentInfo, AgentSelf } from './agent-schemas.ts';
 import { shapeCoordinate } from './coordinate.ts';
 import { shapeMember } from './json-shapes.ts';
 
 /** Clients read `Config.Datacenter`, `Config.NodeName` and `Member`. The values of `Stats` are strings. */
-export async function agentSelf(context: HttpContext) {
+export async function agentSelf(context: HttpContext): Promise<AgentSelf> {
   const { facts, membership } = context;
   const coordinate = (await membership.coordinates()).get(facts.node);
   return {
@@ -100,7 +101,7 @@ function toStrings(values: Readonly<Record<string, unknown>>): Record<string, st
   );
 }
 
-export async function agentInfo(context: HttpContext) {
+export async function agentInfo(context: HttpContext): Promise<AgentInfo> {
   const { facts, clock, membership } = context;
   const pool = context.poolStatus();
   const sync = context.syncStatus();

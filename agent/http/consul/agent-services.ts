@@ -2,22 +2,27 @@
 import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
 import type { ServiceDefinition } from '../../../proto/schema/definitions.ts';
-import { parseBody } from '../body.ts';
+import { parseDefinition } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { parseEnable } from './agent.ts';
 import { persisted, rejectScripts } from './agent-checks.ts';
+import type { HashedService } from './agent-services-schemas.ts';
 import { applyFilter, serviceFields } from './filter-fields.ts';
 import { shapeLocalService } from './json-shapes.ts';
 import { requireReplacedChecks, requireServiceWrite } from './local-access.ts';
+import type { ApiLocalService } from './row-schemas.ts';
 
 /** Interval at which a blocking query looks for a change of its service. */
 const pollMs = 250;
 
-export const agentServiceRoutes = {
+const schemas = lazyImport(() => import('./agent-services-schemas.ts'));
+
+export const agentServiceRoutes = defineRoutes(schemas, {
   'GET /v1/agent/services': { access: { filtered: ['service:read'] }, handler: list },
   'PUT /v1/agent/service/register': {
     access: { inHandler: ['service:write'] },
@@ -32,9 +37,12 @@ export const agentServiceRoutes = {
     handler: persisted(maintenance),
   },
   'GET /v1/agent/service/{service_id}': { access: { inHandler: ['service:read'] }, handler: show },
-} satisfies Routes;
+});
 
-async function list(request: ApiRequest, { clock, facts, local }: RouteContext): Promise<ApiResponse> {
+async function list(
+  request: ApiRequest,
+  { clock, facts, local }: RouteContext,
+): Promise<ApiResponse<Record<string, ApiLocalService>>> {
   const readable = local.services().filter(({ name }) => request.access.allows('service:read', name));
   const services = readable.map((service) => shapeLocalService(service, facts.datacenter));
   const selected = await applyFilter(request, clock, services, serviceFields);
@@ -42,7 +50,7 @@ async function list(request: ApiRequest, { clock, facts, local }: RouteContext):
 }
 
 async function register(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
-  const definition = await parseBody(request, 'service');
+  const definition = parseDefinition(request, (await schemas()).parseServiceDefinition);
   request.access.require('service:write', definition.name);
   // The id may belong to another service, which this one replaces.
   const replaced = context.local.services().find(({ id }) => id === definition.id);
@@ -83,7 +91,10 @@ function maintenance(request: ApiRequest, context: RouteContext): ApiResponse {
 }
 
 /** With `?hash=`, blocks until the service has another hash. */
-async function show(request: ApiRequest, { clock, facts, local }: RouteContext): Promise<ApiResponse> {
+async function show(
+  request: ApiRequest,
+  { clock, facts, local }: RouteContext,
+): Promise<ApiResponse<HashedService>> {
   const id = request.required('Missing service ID');
   const knownHash = request.get('hash');
   const endMs = clock.nowMs() + (knownHash === '' ? 0 : request.waitMs());

@@ -4,14 +4,17 @@ import { consulVersion } from '../../../proto/version.ts';
 import { error500, multiError } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { persisted } from './agent-checks.ts';
 import { agentInfo, agentSelf } from './agent-self.ts';
 import { applyFilter, memberFields } from './filter-fields.ts';
 import { hostInfo } from './host-info.ts';
 import { shapeMember } from './json-shapes.ts';
+import type { ApiMember } from './row-schemas.ts';
 
-export const agentRoutes = {
+const schemas = () => import('./agent-schemas.ts');
+
+export const agentRoutes = defineRoutes(schemas, {
   'GET /v1/agent/self': {
     access: 'agent:read',
     handler: async (_request, context) => json(await agentSelf(context)),
@@ -38,12 +41,12 @@ export const agentRoutes = {
     handler: async (_request, context) => json(await context.reload()),
   },
   'PUT /v1/agent/maintenance': { access: 'node:write', handler: persisted(maintenance) },
-} satisfies Routes;
+});
 
 async function members(
   request: ApiRequest,
   { clock, membership, facts }: RouteContext,
-): Promise<ApiResponse> {
+): Promise<ApiResponse<readonly ApiMember[] | null>> {
   const segment = request.get('segment');
   if (segment !== '' && segment !== '_all') {
     throw error500('Network segments are not supported in this version of Consul');
@@ -55,7 +58,7 @@ async function members(
 }
 
 /** There is no WAN pool. With one datacenter, that of Consul has the servers, under the names `NODE.DATACENTER`. */
-function wanMembers(lan: readonly ReturnType<typeof shapeMember>[]) {
+function wanMembers(lan: readonly ApiMember[]) {
   return lan
     .filter(({ Tags }) => Tags.role === 'consul')
     .map((server) => ({ ...server, Name: `${server.Name}.${server.Tags.dc}` }));

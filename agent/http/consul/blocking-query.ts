@@ -69,11 +69,11 @@ export class CatalogReader {
    * Like `read`, with `toJson(rows)` as the body. Equal requests with equal rights share the encoded body, so `toJson` may use only the rows,
    * the parameters of the request, its `access`, and `pending_status`. The order of `near` may be some seconds old.
    */
-  async respond(
+  async respond<Body>(
     request: ApiRequest,
     query: CatalogQuery,
-    toJson: (rows: CatalogRows) => unknown,
-  ): Promise<ApiResponse> {
+    toJson: (rows: CatalogRows) => Body | Promise<Body>,
+  ): Promise<ApiResponse<Body>> {
     const isCached = isCacheable(request);
     const answer = await this.read(request, query, (found) => {
       // An empty list of checks gets a new index when its node or service is removed.
@@ -89,7 +89,7 @@ export class CatalogReader {
     const version = this.#versionOf(answer);
     const isHit = request.has('cached') && this.#responses.has(key, version);
     const body = await this.#responses.get(key, version, () => toJson(rows));
-    return json(body, isHit ? { ...headers, 'X-Cache': 'HIT', Age: '0' } : headers);
+    return json<Body>(body, isHit ? { ...headers, 'X-Cache': 'HIT', Age: '0' } : headers);
   }
 
   /** Additional rows for the same response. Never blocks. */

@@ -8,14 +8,14 @@ import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 
 const idempotencyKeyLengthMax = 256;
 
 /** Loaded with the first request, since the schemas need zod. */
-const schemas = lazyImport(() => import('./catalog-register-body.ts'));
+const schemas = lazyImport(() => import('./catalog-register-schemas.ts'));
 
-export const registerRoutes = {
+export const registerRoutes = defineRoutes(schemas, {
   'PUT /v1/catalog/register': {
     access: { inHandler: ['node:write', 'service:write'] },
     handler: async (request, context) =>
@@ -26,9 +26,13 @@ export const registerRoutes = {
     handler: async (request, context) =>
       write(request, context, (await schemas()).parseDeregister(request, context)),
   },
-} satisfies Routes;
+});
 
-async function write(request: ApiRequest, { rpc }: RouteContext, body: CatalogCommand): Promise<ApiResponse> {
+async function write(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+  body: CatalogCommand,
+): Promise<ApiResponse<boolean>> {
   const key = request.header('idempotency-key');
   if (key.length > idempotencyKeyLengthMax) {
     throw new ExpectedError('BAD_REQUEST', `Idempotency-Key: at most ${idempotencyKeyLengthMax} characters`);

@@ -2,13 +2,17 @@
 import type { NodeRow, ServiceRow } from '../../../proto/schema/catalog.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { nodeMetaFilter } from './blocking-query.ts';
+import type { NodeServiceList, NodeServices } from './catalog-schemas.ts';
 import { sortByDistance } from './coordinate.ts';
 import { applyFilter, catalogServiceFields, nodeFields, serviceFields } from './filter-fields.ts';
 import { shapeCatalogService, shapeInstance, shapeNode } from './json-shapes.ts';
+import type { ApiNode, CatalogService } from './row-schemas.ts';
 
-export const catalogRoutes = {
+const schemas = () => import('./catalog-schemas.ts');
+
+export const catalogRoutes = defineRoutes(schemas, {
   'GET /v1/catalog/datacenters': {
     access: 'anyone',
     handler: (_request, { facts }) => json([facts.datacenter]),
@@ -25,15 +29,15 @@ export const catalogRoutes = {
   },
   'GET /v1/catalog/node/{node}': {
     access: { filtered: ['node:read', 'service:read'] },
-    handler: (request, context) => node(request, context, 'map'),
+    handler: node,
   },
   'GET /v1/catalog/node-services/{node}': {
     access: { filtered: ['node:read', 'service:read'] },
-    handler: (request, context) => node(request, context, 'list'),
+    handler: nodeServices,
   },
-} satisfies Routes;
+});
 
-async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiResponse<readonly ApiNode[]>> {
   const { catalog } = context;
   return catalog.respond(request, { of: 'nodes' }, async (rows) => {
     const matches = nodeMetaFilter(request) ?? (() => true);
@@ -44,7 +48,10 @@ async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiRes
 }
 
 /** The names of all services, each with the tags of its instances. */
-async function services(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function services(
+  request: ApiRequest,
+  context: RouteContext,
+): Promise<ApiResponse<Record<string, string[]>>> {
   const withNodes = request.has('node-meta') || request.get('filter') !== '';
   return context.catalog.respond(request, { of: 'services', withNodes }, async (rows) => {
     const wanted = rows.services.filter(nodeNameFilter(request, rows.nodes));
@@ -86,7 +93,10 @@ export function nodeNameFilter(
   return ({ node }) => names.has(node);
 }
 
-async function service(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function service(
+  request: ApiRequest,
+  context: RouteContext,
+): Promise<ApiResponse<readonly CatalogService[]>> {
   const { catalog } = context;
   const name = request.required('Missing service name');
   return catalog.respond(request, { of: 'instances', name }, async (rows) => {
@@ -98,24 +108,33 @@ async function service(request: ApiRequest, context: RouteContext): Promise<ApiR
 }
 
 /** An empty list: there is no service mesh, so no service has a proxy. */
-export async function noProxies(request: ApiRequest, { catalog }: RouteContext): Promise<ApiResponse> {
+export async function noProxies(
+  request: ApiRequest,
+  { catalog }: RouteContext,
+): Promise<ApiResponse<never[]>> {
   const name = request.required('Missing service name');
   const { headers } = await catalog.read(request, { of: 'instances', name }, () => '');
   return json([], headers);
 }
 
-async function node(
+async function node(request: ApiRequest, { catalog }: RouteContext): Promise<ApiResponse<NodeServices>> {
+  const name = request.required('Missing node name');
+  return catalog.respond(request, { of: 'node', node: name }, async ({ nodes: [row], services }) => {
+    if (row === undefined) return null;
+    const list = await applyFilter(request, catalog.clock, services.map(shapeInstance), serviceFields);
+    return { Node: shapeNode(row), Services: Object.fromEntries(list.map((own) => [own.ID, own])) };
+  });
+}
+
+async function nodeServices(
   request: ApiRequest,
   { catalog }: RouteContext,
-  form: 'map' | 'list',
-): Promise<ApiResponse> {
+): Promise<ApiResponse<NodeServiceList>> {
   const name = request.required('Missing node name');
-  return catalog.respond(request, { of: 'node', node: name }, async (rows) => {
-    const [row] = rows.nodes;
-    if (row === undefined) return form === 'map' ? null : { Node: null, Services: null };
-    const list = await applyFilter(request, catalog.clock, rows.services.map(shapeInstance), serviceFields);
-    const services = form === 'list' ? list : Object.fromEntries(list.map((own) => [own.ID, own]));
-    return { Node: shapeNode(row), Services: services };
+  return catalog.respond(request, { of: 'node', node: name }, async ({ nodes: [row], services }) => {
+    if (row === undefined) return { Node: null, Services: null };
+    const list = await applyFilter(request, catalog.clock, services.map(shapeInstance), serviceFields);
+    return { Node: shapeNode(row), Services: list };
   });
 }
 

@@ -1,15 +1,20 @@
 /** `/v1/coordinate/…` and `near=`: network coordinates, as this agent knows them from gossip. */
 import { type Coordinate, coordinateDimensions } from '../../../proto/gossip/serf/coordinate.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import { estimate } from '../../gossip/serf/coordinate-distance.ts';
 import { parseBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { Datacenters } from './coordinate-schemas.ts';
 import { withDatacenterCheck } from './operator.ts';
+import type { NodeCoordinate } from './row-schemas.ts';
 
-export const coordinateRoutes = {
+const schemas = lazyImport(() => import('./coordinate-schemas.ts'));
+
+export const coordinateRoutes = defineRoutes(schemas, {
   'GET /v1/coordinate/datacenters': { access: 'anyone', handler: datacenters },
   'GET /v1/coordinate/nodes': { access: { filtered: ['node:read'] }, handler: withDatacenterCheck(nodes) },
   'PUT /v1/coordinate/update': { access: 'node:write', handler: withDatacenterCheck(update) },
@@ -17,7 +22,7 @@ export const coordinateRoutes = {
     access: { inHandler: ['node:read'] },
     handler: withDatacenterCheck(node),
   },
-} satisfies Routes;
+});
 
 export function shapeCoordinate({ vec, error, adjustment, height }: Coordinate) {
   return { Vec: vec, Error: error, Adjustment: adjustment, Height: height };
@@ -29,13 +34,16 @@ function shapeNodeCoordinate([Node, coordinate]: readonly [string, Coordinate]) 
 
 /** consul-esm sends the coordinates of nodes that run no agent. They are checked and not stored: `near` uses those from gossip. */
 async function update(request: ApiRequest): Promise<ApiResponse> {
-  const { coord } = await parseBody(request, 'coordinateUpdate');
+  const { coord } = await parseBody(request, (await schemas()).coordinateUpdate);
   if (coord.vec.length !== coordinateDimensions) throw error500('incompatible coordinate');
   return empty();
 }
 
 /** The servers of this datacenter: there are no others. */
-async function datacenters(_request: ApiRequest, { facts, membership }: RouteContext): Promise<ApiResponse> {
+async function datacenters(
+  _request: ApiRequest,
+  { facts, membership }: RouteContext,
+): Promise<ApiResponse<Datacenters>> {
   const servers = [...(await membership.coordinates())].filter(
     ([name]) => membership.member(name)?.tags.rc_port !== undefined,
   );
@@ -44,7 +52,7 @@ async function datacenters(_request: ApiRequest, { facts, membership }: RouteCon
   ]);
 }
 
-async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiResponse<NodeCoordinate[]>> {
   const { rows, headers } = await context.catalog.read(request, { of: 'nodes' });
   const known = await context.membership.coordinates();
   const found = rows.nodes.flatMap(({ name }) => {
@@ -54,7 +62,7 @@ async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiRes
   return json(request.get('segment') === '' ? found : [], headers);
 }
 
-async function node(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function node(request: ApiRequest, context: RouteContext): Promise<ApiResponse<NodeCoordinate[]>> {
   request.access.require('node:read', request.param);
   const { headers } = await context.catalog.read(request, { of: 'node', node: request.param });
   const coordinate = (await context.membership.coordinates()).get(request.param);

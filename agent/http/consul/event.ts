@@ -12,16 +12,19 @@ import { consulEventIndex, ownEventPrefix, payloadText } from '../../gossip-even
 import { error500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { blockingIndex } from './blocking-query.ts';
+import type { ApiUserEvent, SerfEvent } from './event-schemas.ts';
 
-export const userEventRoutes = {
+const schemas = () => import('./event-schemas.ts');
+
+export const userEventRoutes = defineRoutes(schemas, {
   'PUT /v1/event/fire/{name}': { access: 'event:write', handler: fire },
   'GET /v1/event/list': { access: { filtered: ['event:read'] }, handler: list },
   'PUT /v1/agent/user-event/{name}': { access: 'event:write', handler: fireSerfEvent },
-} satisfies Routes;
+});
 
-async function fire(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function fire(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiUserEvent>> {
   const name = request.required('Missing name');
   context.catalog.checkDatacenter(request);
   const event: ConsulEvent = {
@@ -50,7 +53,7 @@ async function fire(request: ApiRequest, context: RouteContext): Promise<ApiResp
 }
 
 /** Blocks while the newest event is the one that the client has already (`?index=`). */
-async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiUserEvent[]>> {
   const { clock, userEvents } = context;
   context.catalog.checkDatacenter(request);
   const knownIndex = blockingIndex(request);
@@ -70,7 +73,7 @@ async function list(request: ApiRequest, context: RouteContext): Promise<ApiResp
 }
 
 /** With `?coalesce`, Serf's event handlers may combine several events with this name. */
-async function fireSerfEvent(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function fireSerfEvent(request: ApiRequest, context: RouteContext): Promise<ApiResponse<SerfEvent>> {
   const name = request.required('Missing name');
   const reserved = [ownEventPrefix, consulPrefix].find((prefix) => name.startsWith(prefix));
   if (reserved !== undefined) {

@@ -3,14 +3,17 @@ import type { CatalogQuery } from '../../../proto/rpc.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import type { ApiRequest } from '../request.ts';
 import type { ApiResponse } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { nodeNameFilter, noProxies, selectInstances } from './catalog.ts';
 import { sortByDistance } from './coordinate.ts';
 import { applyFilter, checkFields, healthServiceFields } from './filter-fields.ts';
 import { consulStatus, shapeInstance, shapeNode } from './json-shapes.ts';
 import { checkSerializer } from './live-output.ts';
+import type { ApiCheck, ServiceHealth } from './row-schemas.ts';
 
-export const healthRoutes = {
+const schemas = () => import('./health-schemas.ts');
+
+export const healthRoutes = defineRoutes(schemas, {
   'GET /v1/health/node/{node}': {
     access: { filtered: ['node:read', 'service:read'] },
     handler: (request, context) =>
@@ -34,10 +37,10 @@ export const healthRoutes = {
     access: { filtered: ['node:read', 'service:read'] },
     handler: noProxies,
   },
-} satisfies Routes;
+});
 
 /** Checks that are stale or pending have one of Consul's statuses for its clients (`consulStatus`), so they are selected too. */
-function state(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+function state(request: ApiRequest, context: RouteContext): Promise<ApiResponse<readonly ApiCheck[]>> {
   const wanted = request.required('Missing check state');
   if (wanted === 'any') return checks(request, context, { of: 'checks' });
   const others = ['pending', 'stale'].filter(
@@ -46,7 +49,11 @@ function state(request: ApiRequest, context: RouteContext): Promise<ApiResponse>
   return checks(request, context, { of: 'checksInState', states: [wanted, ...others] });
 }
 
-async function checks(request: ApiRequest, context: RouteContext, query: CatalogQuery): Promise<ApiResponse> {
+async function checks(
+  request: ApiRequest,
+  context: RouteContext,
+  query: CatalogQuery,
+): Promise<ApiResponse<readonly ApiCheck[]>> {
   const withNodes = request.has('node-meta');
   return context.catalog.respond(request, { ...query, withNodes }, async ({ checks, nodes }) => {
     const wanted = checks.filter(nodeNameFilter(request, nodes));
@@ -57,7 +64,10 @@ async function checks(request: ApiRequest, context: RouteContext, query: Catalog
 }
 
 /** The instances of a service, each with its own checks and those of its node. */
-async function service(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function service(
+  request: ApiRequest,
+  context: RouteContext,
+): Promise<ApiResponse<readonly ServiceHealth[]>> {
   const name = request.required('Missing service name');
   const isPassingOnly =
     request.has('passing') && (request.boolean('passing', () => 'Invalid value for ?passing') ?? true);

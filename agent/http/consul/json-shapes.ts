@@ -11,6 +11,16 @@ import { consulVersion } from '../../../proto/version.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { Member } from '../../gossip/membership.ts';
 import type { CheckRun, LocalCheck } from '../../local/types.ts';
+import type { ApiCheckRun } from './agent-checks-schemas.ts';
+import type {
+  ApiCheck,
+  ApiInstance,
+  ApiLocalCheck,
+  ApiLocalService,
+  ApiMember,
+  ApiNode,
+  CatalogService,
+} from './row-schemas.ts';
 
 /** The status that Consul's clients see for a check without a result. */
 export type PendingStatus = AgentConfig['pendingStatus'];
@@ -24,7 +34,7 @@ function rollcallStatus({ type, status }: { readonly type: string; readonly stat
   return type === 'maintenance' ? 'maintenance' : status;
 }
 
-export function shapeNode(row: NodeRow) {
+export function shapeNode(row: NodeRow): ApiNode {
   return {
     ID: row.id,
     Node: row.name,
@@ -37,7 +47,7 @@ export function shapeNode(row: NodeRow) {
   };
 }
 
-export function shapeCheck(row: CheckRow, pending: PendingStatus) {
+export function shapeCheck(row: CheckRow, pending: PendingStatus): ApiCheck {
   return {
     Node: row.node,
     CheckID: row.id,
@@ -58,7 +68,7 @@ export function shapeCheck(row: CheckRow, pending: PendingStatus) {
 }
 
 /** The agent's own checks have an interval and a timeout, but no indexes. */
-export function shapeLocalCheck(check: LocalCheck, node: string, pending: PendingStatus) {
+export function shapeLocalCheck(check: LocalCheck, node: string, pending: PendingStatus): ApiLocalCheck {
   return {
     Node: node,
     CheckID: check.id,
@@ -88,7 +98,11 @@ function isoTime(unixMs: number): string {
 }
 
 /** One run of a check, and the status of the check before and after it. Consul has no such response. */
-export function shapeRun(id: string, { result, durationMs, from, to }: CheckRun, pending: PendingStatus) {
+export function shapeRun(
+  id: string,
+  { result, durationMs, from, to }: CheckRun,
+  pending: PendingStatus,
+): ApiCheckRun {
   return {
     CheckID: id,
     Result: result.status,
@@ -107,7 +121,7 @@ export function shapeRun(id: string, { result, durationMs, from, to }: CheckRun,
 }
 
 /** For `/v1/agent/…`: `Meta` is never null, and there are no indexes. */
-export function shapeLocalService(service: OwnService, datacenter: string) {
+export function shapeLocalService(service: OwnService, datacenter: string): ApiLocalService {
   return {
     ...(service.kind === '' ? {} : { Kind: service.kind }),
     ID: service.id,
@@ -138,7 +152,7 @@ function metaOf({ id, meta }: ServiceRow): Readonly<Record<string, string>> {
 }
 
 /** For `/v1/catalog/node` and `/v1/health/service`: an empty `Meta` is null. */
-export function shapeInstance(service: ServiceRow) {
+export function shapeInstance(service: ServiceRow): ApiInstance {
   const meta = metaOf(service);
   return {
     ...(service.kind === '' ? {} : { Kind: service.kind }),
@@ -159,7 +173,7 @@ export function shapeInstance(service: ServiceRow) {
 }
 
 /** For `/v1/catalog/service`: one object with the fields of the node and of the service. */
-export function shapeCatalogService(service: ServiceRow, node: NodeRow) {
+export function shapeCatalogService(service: ServiceRow, node: NodeRow): CatalogService {
   return {
     ID: node.id,
     Node: node.name,
@@ -187,7 +201,7 @@ export function shapeCatalogService(service: ServiceRow, node: NodeRow) {
 /** Serf's numbers. Serf has no state for suspects: they count as alive. */
 const memberStatus = { alive: 1, suspect: 1, leaving: 2, left: 3, failed: 4 } as const;
 
-export function shapeMember(member: Member) {
+export function shapeMember(member: Member): ApiMember {
   const [
     protocolMin = 1,
     protocolMax = 5,

@@ -10,10 +10,13 @@ import { parseJsonBody } from '../body.ts';
 import { multiError } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { Keyrings, Rotation } from './keyring-schemas.ts';
 import { parseRelayFactor } from './serf-query.ts';
 
-export const keyringRoutes = {
+const schemas = () => import('./keyring-schemas.ts');
+
+export const keyringRoutes = defineRoutes(schemas, {
   'GET /v1/operator/keyring': { access: 'keyring:read', handler: list },
   'PUT /v1/operator/keyring': {
     access: 'keyring:write',
@@ -36,10 +39,10 @@ export const keyringRoutes = {
     access: 'keyring:write',
     handler: async (_request, { keyRotation }) => statusJson(await keyRotation.abort()),
   },
-} satisfies Routes;
+});
 
 /** With `?rings`, also the keys of each member, its primary key first. */
-async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Keyrings[]>> {
   parseRelayFactor(request);
   request.boolean('local-only', (value) => `Bad request: Error parsing local-only: ${JSON.stringify(value)}`);
   const report = await context.keys('list', '');
@@ -78,7 +81,10 @@ async function changeKeys(
 }
 
 /** Body `{"Key": base64}`, or `{}` for a new random key. `?resume` continues an interrupted rotation. */
-async function startRotation(request: ApiRequest, { keyRotation }: RouteContext): Promise<ApiResponse> {
+async function startRotation(
+  request: ApiRequest,
+  { keyRotation }: RouteContext,
+): Promise<ApiResponse<Rotation>> {
   if (request.has('resume')) return statusJson(keyRotation.resume());
   const { Key = null } = request.body.length === 0 ? {} : parseJsonBody(request);
   if (Key !== null && typeof Key !== 'string') {
@@ -87,7 +93,7 @@ async function startRotation(request: ApiRequest, { keyRotation }: RouteContext)
   return statusJson(await keyRotation.start(Key));
 }
 
-function statusJson({ state, step, reason, to, from }: RotationStatus): ApiResponse {
+function statusJson({ state, step, reason, to, from }: RotationStatus): ApiResponse<Rotation> {
   return json({ State: state, Step: step ?? '', Reason: reason, To: to, From: from });
 }
 

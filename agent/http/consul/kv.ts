@@ -6,13 +6,15 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/notifier.ts';
 import type { ApiRequest } from '../request.ts';
 import type { ApiResponse } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { blockingIndex, blockingWaitMs, readHeaders, readOptions } from './blocking-query.ts';
 
 /** The store never changes. */
 const index = 1;
 
-export const kvRoutes = { 'GET /v1/kv/{key}': { access: 'key:read', handler: read } } satisfies Routes;
+const schemas = () => import('./kv-schemas.ts');
+
+export const kvRoutes = defineRoutes(schemas, { 'GET /v1/kv/{key}': { access: 'key:read', handler: read } });
 
 async function read(request: ApiRequest, { catalog, clock, random }: RouteContext): Promise<ApiResponse> {
   if (request.param === '' && !request.has('recurse') && !request.has('keys')) {

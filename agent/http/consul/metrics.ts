@@ -5,15 +5,18 @@ import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { Metric, MetricValue } from '../metrics/metric.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { ApiMetrics } from './metrics-schemas.ts';
 
-export const metricRoutes = {
+const schemas = () => import('./metrics-schemas.ts');
+
+export const metricRoutes = defineRoutes(schemas, {
   'GET /metrics': {
     access: 'agent:read',
     handler: async (request, context) => prometheusText(await readableMetrics(request, context)),
   },
   'GET /v1/agent/metrics': { access: 'agent:read', handler: metrics },
-} satisfies Routes;
+});
 
 /** Most agents never get such a request. */
 const agentPart = lazyImport(() => import('../metrics/agent-metrics.ts'));
@@ -30,7 +33,7 @@ async function readableMetrics({ access }: ApiRequest, context: RouteContext): P
   return all.map((metric) => ({ ...metric, values: metric.values.filter(isReadable) }));
 }
 
-async function metrics(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function metrics(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiMetrics>> {
   const found = await readableMetrics(request, context);
   const isPrometheus =
     request.get('format') === 'prometheus' ||

@@ -7,11 +7,13 @@ import type { LogRecord } from '../../logger.ts';
 import { authorize } from '../access/authorize.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, stream } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 
-export const monitorRoutes = {
+const schemas = () => import('./monitor-schemas.ts');
+
+export const monitorRoutes = defineRoutes(schemas, {
   'GET /v1/agent/monitor': { access: 'agent:read', handler: monitor },
-} satisfies Routes;
+});
 
 /** How often the token of an open stream is checked again. */
 const recheckMs = 5_000;

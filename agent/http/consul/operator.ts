@@ -1,5 +1,6 @@
 /** `/v1/operator/…`: the servers and their Raft configuration. Consul has no endpoint that promotes a learner. */
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
@@ -8,9 +9,20 @@ import { parseBody } from '../body.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { Handler, RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
+import type {
+  AutopilotConfiguration,
+  AutopilotHealth,
+  AutopilotServer,
+  AutopilotState,
+  LeaderTransfer,
+  RaftConfiguration,
+  Usage,
+} from './operator-schemas.ts';
 
-export const operatorRoutes = {
+const schemas = lazyImport(() => import('./operator-schemas.ts'));
+
+export const operatorRoutes = defineRoutes(schemas, {
   'GET /v1/operator/raft/configuration': {
     access: 'operator:read',
     handler: withDatacenterCheck(configuration),
@@ -39,17 +51,20 @@ export const operatorRoutes = {
     access: 'operator:write',
     handler: withDatacenterCheck(configureAutopilot),
   },
-} satisfies Routes;
+});
 
 /** Rejects requests for another datacenter. */
-export function withDatacenterCheck(handler: Handler): Handler {
+export function withDatacenterCheck<Body>(handler: Handler<Body>): Handler<Body> {
   return (request, context) => {
     context.catalog.checkDatacenter(request);
     return handler(request, context);
   };
 }
 
-async function configuration(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function configuration(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+): Promise<ApiResponse<RaftConfiguration>> {
   const { servers } = await rpc.call('server.list', { stale: request.has('stale') });
   return json({
     Servers: servers.map(({ id, node, address, leader, voter }) => ({
@@ -74,13 +89,16 @@ async function addVoter(request: ApiRequest, { rpc }: RouteContext): Promise<Api
   return empty();
 }
 
-async function transferLeader(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function transferLeader(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+): Promise<ApiResponse<LeaderTransfer>> {
   await rpc.call('leader.transfer', { to: request.get('id') }).catch(rethrowAs500);
   return json({ Success: true });
 }
 
 /** Status 429 if a server is unhealthy, as in Consul. */
-async function health(_request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function health(_request: ApiRequest, context: RouteContext): Promise<ApiResponse<AutopilotHealth>> {
   const body = await serverHealth(context);
   return json(body, {}, body.Healthy ? 200 : 429);
 }
@@ -111,9 +129,12 @@ async function serverHealth({ rpc, membership }: RouteContext) {
 }
 
 /** The same data as `health`, in the form of Consul 1.9 and newer. */
-async function autopilotState(_request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function autopilotState(
+  _request: ApiRequest,
+  context: RouteContext,
+): Promise<ApiResponse<AutopilotState>> {
   const { Healthy, FailureTolerance, Servers } = await serverHealth(context);
-  const servers = Servers.map(({ SerfStatus, Leader, Voter, ...server }) => {
+  const servers = Servers.map(({ SerfStatus, Leader, Voter, ...server }): AutopilotServer => {
     const Status = Leader ? 'leader' : Voter ? 'voter' : 'non-voter';
     return { ...server, NodeStatus: SerfStatus, Status, NodeType: 'voter', ReadReplica: false, Meta: {} };
   });
@@ -128,7 +149,7 @@ async function autopilotState(_request: ApiRequest, context: RouteContext): Prom
 }
 
 /** Numbers of nodes, services and instances. */
-async function usage(request: ApiRequest, { catalog, facts }: RouteContext): Promise<ApiResponse> {
+async function usage(request: ApiRequest, { catalog, facts }: RouteContext): Promise<ApiResponse<Usage>> {
   const { rows, headers } = await catalog.read(request, { of: 'services' });
   const { rows: more } = await catalog.readMore(request, { of: 'nodes' });
   const counts = {
@@ -142,7 +163,10 @@ async function usage(request: ApiRequest, { catalog, facts }: RouteContext): Pro
   return json({ Usage: { [facts.datacenter]: counts } }, headers);
 }
 
-async function autopilotConfiguration(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function autopilotConfiguration(
+  _request: ApiRequest,
+  { rpc }: RouteContext,
+): Promise<ApiResponse<AutopilotConfiguration>> {
   const config = await rpc.call('autopilot.config', {});
   return json({
     CleanupDeadServers: config.cleanupDeadServers,
@@ -159,13 +183,14 @@ async function autopilotConfiguration(_request: ApiRequest, { rpc }: RouteContex
 }
 
 /** With `?cas=INDEX`, responds `false` and changes nothing if the configuration has another `ModifyIndex`. */
-async function configureAutopilot(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function configureAutopilot(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<boolean>> {
   const cas = request.get('cas');
   if (!/^\d{0,15}$/.test(cas)) {
     const reason = `strconv.ParseUint: parsing ${JSON.stringify(cas)}: invalid syntax`;
     throw new ExpectedError('BAD_REQUEST', `Bad request: Error parsing cas value: ${reason}`);
   }
-  const input = await parseBody(request, 'autopilotConfig').catch((error: unknown) => {
+  const { autopilotConfig } = await schemas();
+  const input = await parseBody(request, autopilotConfig).catch((error: unknown) => {
     const reason = messageOf(error).replace('Request decode failed: ', '');
     throw new ExpectedError('BAD_REQUEST', `Bad request: Error parsing autopilot config: ${reason}`);
   });

@@ -7,21 +7,27 @@ import { internalPrefix } from '../../gossip/serf/internal-queries.ts';
 import { payloadText } from '../../gossip-events/user-events.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { QueryResponses } from './serf-query-schemas.ts';
 
 const relayFactorMax = 5;
 const timeoutMsMax = 120_000;
 
-export const queryRoutes = {
+const schemas = () => import('./serf-query-schemas.ts');
+
+export const queryRoutes = defineRoutes(schemas, {
   'PUT /v1/agent/query-members/{name}': { access: 'event:write', handler: query },
   'POST /v1/agent/query-members/{name}': { access: 'event:write', handler: query },
-} satisfies Routes;
+});
 
 /**
  * `node=NAME` and `tag=KEY=REGEX` select members and are repeatable. Further parameters: `ack`, `relay-factor=`, `timeout=`. The body is
  * the payload.
  */
-async function query(request: ApiRequest, { membership }: RouteContext): Promise<ApiResponse> {
+async function query(
+  request: ApiRequest,
+  { membership }: RouteContext,
+): Promise<ApiResponse<QueryResponses>> {
   const name = request.required('Missing name');
   if (name.startsWith(internalPrefix)) {
     throw new ExpectedError('BAD_REQUEST', `query names that begin with "${internalPrefix}" are reserved`);

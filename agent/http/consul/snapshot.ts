@@ -7,7 +7,7 @@ import { makeUuid } from '../../../proto/text/uuid.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, stream } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { readHeaders } from './blocking-query.ts';
 import { withDatacenterCheck } from './operator.ts';
 
@@ -27,10 +27,12 @@ const retryMs = 500;
 
 const archives = lazyImport(() => import('../../../proto/store/snapshot-archive.ts'));
 
-export const snapshotRoutes = {
+const schemas = () => import('./snapshot-schemas.ts');
+
+export const snapshotRoutes = defineRoutes(schemas, {
   'GET /v1/snapshot': { access: 'acl:write', handler: withDatacenterCheck(save) },
   'PUT /v1/snapshot': { access: 'acl:write', handler: withDatacenterCheck(restore), streams: true },
-} satisfies Routes;
+});
 
 async function save(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
   const { writeArchive } = await archives();

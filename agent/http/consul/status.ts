@@ -1,9 +1,11 @@
 /** `/v1/status/…`: the RPC addresses of the leader and of all voters. */
 import { json } from '../response.ts';
-import type { Routes } from '../route.ts';
+import { defineRoutes } from '../route.ts';
 import { withDatacenterCheck } from './operator.ts';
 
-export const statusRoutes = {
+const schemas = () => import('./status-schemas.ts');
+
+export const statusRoutes = defineRoutes(schemas, {
   'GET /v1/status/leader': {
     access: 'anyone',
     handler: withDatacenterCheck(async (_request, { rpc }) => json((await rpc.call('status', {})).leader)),
@@ -12,4 +14,4 @@ export const statusRoutes = {
     access: 'anyone',
     handler: withDatacenterCheck(async (_request, { rpc }) => json((await rpc.call('status', {})).peers)),
   },
-} satisfies Routes;
+});

@@ -1,13 +1,17 @@
 /** `/v1/events/cursors`: the acknowledged offsets of named subscribers. */
 import { ExpectedError } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { CursorStatus } from '../../../proto/rpc.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { Cursor, CursorOffset } from './cursors-schemas.ts';
 import { parseCursorName } from './event-request.ts';
 
-export const cursorRoutes = {
+const schemas = lazyImport(() => import('./cursors-schemas.ts'));
+
+export const cursorRoutes = defineRoutes(schemas, {
   'GET /v1/events/cursors': {
     access: { filtered: ['event:read'] },
     handler: list,
@@ -15,9 +19,9 @@ export const cursorRoutes = {
   'GET /v1/events/cursors/{cursor}': { access: 'event:read', handler: show },
   'PUT /v1/events/cursors/{cursor}': { access: 'event:write', handler: acknowledge },
   'DELETE /v1/events/cursors/{cursor}': { access: 'event:write', handler: remove },
-} satisfies Routes;
+});
 
-async function list({ access }: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function list({ access }: ApiRequest, context: RouteContext): Promise<ApiResponse<Cursor[]>> {
   const readable = (await cursorsOf(context)).filter(({ name }) => access.allows('event:read', name));
   return json(readable.map(cursorJson));
 }
@@ -26,7 +30,7 @@ async function cursorsOf({ rpc }: RouteContext): Promise<readonly CursorStatus[]
   return (await rpc.call('cursor.list', {})).cursors;
 }
 
-async function show(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function show(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Cursor>> {
   const name = parseCursorName(request.param);
   const cursor = (await cursorsOf(context)).find((one) => one.name === name);
   if (cursor === undefined) throw new ExpectedError('NOT_FOUND', `No cursor ${JSON.stringify(name)}`);
@@ -34,9 +38,9 @@ async function show(request: ApiRequest, context: RouteContext): Promise<ApiResp
 }
 
 /** Body `{"Offset": N}`: the subscriber has handled all events up to N and does not get them again. */
-async function acknowledge(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function acknowledge(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<CursorOffset>> {
   const name = parseCursorName(request.param);
-  const acknowledged = await parseBody(request, 'acknowledgement');
+  const acknowledged = await parseBody(request, (await schemas()).acknowledgement);
   const { offset } = await rpc.call('cursor.acknowledge', { name, ...acknowledged });
   return json({ Name: name, Offset: offset });
 }
@@ -46,6 +50,6 @@ async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRe
   return empty();
 }
 
-function cursorJson({ name, offset, lag, taken }: CursorStatus) {
+function cursorJson({ name, offset, lag, taken }: CursorStatus): Cursor {
   return { Name: name, Offset: offset, Lag: lag, Taken: taken };
 }

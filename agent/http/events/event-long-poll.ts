@@ -48,7 +48,10 @@ interface PageRequest {
   readonly withGaps: boolean;
 }
 
-export async function pollEvents(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+export async function pollEvents(
+  request: ApiRequest,
+  context: RouteContext,
+): Promise<ApiResponse<readonly HealthEvent[]>> {
   const status = await eventLogStatus(context.rpc);
   const { logId, lastOffset } = status;
   try {
@@ -72,7 +75,11 @@ export async function pollEvents(request: ApiRequest, context: RouteContext): Pr
     // Rejects if the token was deleted during the wait.
     if (waitMs > 0) await request.renewAccess();
     const headers = positionHeaders(logId, position);
-    if (!isLines) return json(records, headers);
+    if (!isLines)
+      return json(
+        records.filter((record) => 'Offset' in record),
+        headers,
+      );
     const lines = [...records, { Position: position }].map((record) => textOf(record, 'lines'));
     return text(200, lines.join(''), { 'Content-Type': 'application/x-ndjson', ...headers });
   } catch (error) {

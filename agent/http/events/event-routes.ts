@@ -4,18 +4,24 @@ import { readHeaders, readOptions } from '../consul/blocking-query.ts';
 import { shapeCatalogService, shapeCheck, shapeNode } from '../consul/json-shapes.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { pollEvents } from './event-long-poll.ts';
+import type { ApiSnapshot } from './event-routes-schemas.ts';
 import { streamEvents } from './event-stream.ts';
 
-export const eventRoutes = {
+const schemas = () => import('./event-routes-schemas.ts');
+
+export const eventRoutes = defineRoutes(schemas, {
   'GET /v1/events': { access: { filtered: ['node:read', 'service:read'] }, handler: pollEvents },
   'GET /v1/events/stream': { access: { filtered: ['node:read', 'service:read'] }, handler: streamEvents },
   'GET /v1/events/snapshot': { access: { filtered: ['node:read', 'service:read'] }, handler: snapshot },
-} satisfies Routes;
+});
 
 /** The catalog at one offset. A client that has missed events reads it and then follows the events after that offset. */
-async function snapshot(request: ApiRequest, { rpc, config }: RouteContext): Promise<ApiResponse> {
+async function snapshot(
+  request: ApiRequest,
+  { rpc, config }: RouteContext,
+): Promise<ApiResponse<ApiSnapshot>> {
   const { mode, maxStaleMs } = readOptions(request);
   const query = { of: 'all' } as const;
   const { rows: allRows, ...metadata } = await rpc.call('catalog.query', { query, mode, maxStaleMs });

@@ -6,16 +6,19 @@ import { parseDuration } from '../../../proto/text/duration.ts';
 import { requireCheckRead } from '../../acl/require-check-read.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { positionHeaders } from './event-request.ts';
+import type { ApiHistory } from './history-schemas.ts';
 
-export const historyRoutes = {
+const schemas = () => import('./history-schemas.ts');
+
+export const historyRoutes = defineRoutes(schemas, {
   'GET /v1/events/history': { access: { inHandler: ['node:read', 'service:read'] }, handler: history },
   'GET /v1/events/history/service/{service}': {
     access: { inHandler: ['service:read'] },
     handler: serviceHistory,
   },
-} satisfies Routes;
+});
 
 const sinceDefaultMs = 24 * 3_600_000;
 /** A server builds its history index with the first request, which takes some seconds for a million events. */
@@ -26,7 +29,7 @@ const timeoutMs = 60_000;
  * which the status was good, from 0 to 1, or null if nothing is known. `Leaderless` lists the times without a leader: a failure of a node
  * is missing there if the agent that saw it no longer runs.
  */
-async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse> {
+async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse<ApiHistory>> {
   const node = request.get('node');
   if (node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node name');
   const check = request.get('check');
@@ -37,7 +40,10 @@ async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promi
 }
 
 /** `[?since=24h|RFC3339]`. The response names no nodes, so the right to the service is enough. */
-async function serviceHistory(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse> {
+async function serviceHistory(
+  request: ApiRequest,
+  { rpc, clock }: RouteContext,
+): Promise<ApiResponse<Availability>> {
   const name = request.required('Missing service name');
   request.access.require('service:read', name);
   return json(await readAvailability(rpc, name, parseSince(request.get('since'), clock.wallMs())));
@@ -57,14 +63,12 @@ export async function readAvailability(rpc: Rpc, name: string, sinceMs: number):
   };
 }
 
-export type History = ReturnType<typeof historyJson>;
-
 function historyJson(
   node: string,
   check: string,
   sinceMs: number,
   found: RpcCalls['events.history']['answer'],
-) {
+): ApiHistory {
   const { spans, untilMs, knownMs } = found;
   return {
     Node: node,

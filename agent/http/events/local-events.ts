@@ -10,21 +10,23 @@ import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.
 import { localEventsKept } from '../../gossip-events/local-events.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, stream } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import { textForm } from './event-encoding.ts';
 import { parseEventRequest } from './event-request.ts';
 import { TextSink } from './event-sinks.ts';
 import { keepaliveMs } from './event-subscriber.ts';
 
-export const localEventRoutes = {
+const schemas = () => import('./local-events-schemas.ts');
+
+export const localEventRoutes = defineRoutes(schemas, {
   'GET /v1/events/local': { access: { filtered: ['node:read', 'service:read'] }, handler: listOrStream },
   'GET /v1/events/local/stream': {
     access: { filtered: ['node:read', 'service:read'] },
     handler: streamLocalEvents,
   },
-} satisfies Routes;
+});
 
-function listOrStream(request: ApiRequest, context: RouteContext): ApiResponse {
+function listOrStream(request: ApiRequest, context: RouteContext): ApiResponse<LocalEvent[]> {
   if (/text\/event-stream|application\/x-ndjson/.test(request.header('accept'))) {
     return streamLocalEvents(request, context);
   }

@@ -5,21 +5,28 @@
  * shows a page with a button, and `POST` acknowledges.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { Acknowledgement } from './acknowledge-schemas.ts';
 
-export const ackRoutes = {
+const schemas = lazyImport(() => import('./acknowledge-schemas.ts'));
+
+export const ackRoutes = defineRoutes(schemas, {
   'GET /v1/notify/ack': { access: 'anyone', handler: showPage },
   // The signature of the link takes the place of a token.
   'POST /v1/notify/ack': { access: { inHandler: [] }, handler: acknowledgeByLink },
   'PUT /v1/notify/ack': { access: 'operator:write', handler: acknowledge },
-} satisfies Routes;
+});
 
 /** Body `{"Incident": ID, "By": NAME}`, or `Node` and `Check` in the place of `Incident`. */
-async function acknowledge(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
-  const { incident, node, check, by } = await parseBody(request, 'incidentAck');
+async function acknowledge(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+): Promise<ApiResponse<Acknowledgement>> {
+  const { incident, node, check, by } = await parseBody(request, (await schemas()).incidentAck);
   if ((incident === '') === (node === '')) {
     throw new ExpectedError('BAD_REQUEST', 'Name either an Incident or a Node');
   }

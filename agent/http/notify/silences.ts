@@ -1,26 +1,30 @@
 /** `/v1/silences`: matching failures are not notified for some time. */
 import { ExpectedError } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../proto/schema/notify/silence.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { AddedSilence, ApiSilence } from './silences-schemas.ts';
 
-export const silenceRoutes = {
+const schemas = lazyImport(() => import('./silences-schemas.ts'));
+
+export const silenceRoutes = defineRoutes(schemas, {
   'GET /v1/silences': { access: 'operator:read', handler: list },
   'PUT /v1/silences': { access: 'operator:write', handler: add },
   'DELETE /v1/silences/{id}': { access: 'operator:write', handler: remove },
-} satisfies Routes;
+});
 
-async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiSilence[]>> {
   const { silences } = await rpc.call('silence.list', {});
   return json(silences.map(silenceJson));
 }
 
 /** `Nodes` and `Checks` say to how many the silence applies now. */
-async function add(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function add(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AddedSilence>> {
   const silence = await parseSilence(request, context);
   const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', { silence });
   return json({ ...silenceJson(stored), Nodes: nodes, Checks: checks });
@@ -41,7 +45,7 @@ async function parseSilence(request: ApiRequest, { random, clock }: RouteContext
     timezone,
     end,
     ...match
-  } = await parseBody(request, 'silence');
+  } = await parseBody(request, (await schemas()).silenceBody);
   const { labels, ...names } = match;
   if ([...Object.values(names), ...Object.values(labels)].every((pattern) => pattern === '')) {
     throw invalid('Node: name a Node, Service, Check, Tag or Labels; `*` stands for all');
@@ -75,9 +79,7 @@ function invalid(message: string): ExpectedError {
   return new ExpectedError('BAD_REQUEST', `Invalid ${message}`);
 }
 
-export type SilenceJson = ReturnType<typeof silenceJson>;
-
-function silenceJson({ match, recurring, ...silence }: SilenceStatus) {
+function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilence {
   return {
     ID: silence.id,
     Node: match.node,
@@ -92,9 +94,7 @@ function silenceJson({ match, recurring, ...silence }: SilenceStatus) {
     Cron: recurring?.cron ?? '',
     Timezone: recurring?.timezone ?? '',
     End: isoTime(recurring?.endMs ?? null),
-    /** End of the silence that applies now, or ''. */
     ActiveUntil: isoTime(silence.activeUntilMs),
-    /** Start of the next one, or ''. */
     Next: isoTime(silence.nextMs),
   };
 }

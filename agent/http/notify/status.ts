@@ -1,9 +1,12 @@
 /** `/v1/notify`: the state of the receivers, and the newest notifications. */
 import type { NotificationResult, ReceiverStatus } from '../../../proto/rpc.ts';
 import { json } from '../response.ts';
-import type { Routes } from '../route.ts';
+import { defineRoutes } from '../route.ts';
+import type { ApiNotification, ApiReceiver } from './status-schemas.ts';
 
-export const notifyRoutes = {
+const schemas = () => import('./status-schemas.ts');
+
+export const notifyRoutes = defineRoutes(schemas, {
   'GET /v1/notify/status': {
     access: 'operator:read',
     handler: async (_request, { rpc }) => {
@@ -24,9 +27,9 @@ export const notifyRoutes = {
     access: 'operator:write',
     handler: async (_request, { rpc }) => json({ Count: (await rpc.call('notify.retry', {})).count }),
   },
-} satisfies Routes;
+});
 
-function receiverJson(receiver: ReceiverStatus) {
+function receiverJson(receiver: ReceiverStatus): ApiReceiver {
   return {
     Name: receiver.name,
     Reachable: receiver.reachable,
@@ -39,7 +42,16 @@ function receiverJson(receiver: ReceiverStatus) {
   };
 }
 
-function resultJson({ atMs, receiver, incident, number, kind, title, result, detail }: NotificationResult) {
+function resultJson({
+  atMs,
+  receiver,
+  incident,
+  number,
+  kind,
+  title,
+  result,
+  detail,
+}: NotificationResult): ApiNotification {
   return {
     Time: timeOf(atMs),
     Receiver: receiver,

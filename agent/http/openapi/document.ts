@@ -3,28 +3,14 @@ import { z } from 'zod';
 import { programVersion } from '../../../proto/version.ts';
 import type { Route, RouteAccess } from '../route.ts';
 import { allRoutes } from '../routes.ts';
-import { aclOperations } from './acl.ts';
-import { agentOperations } from './agent.ts';
-import { catalogOperations } from './catalog.ts';
-import { eventOperations } from './events.ts';
 import type { Operation } from './operation.ts';
-import { operatorOperations } from './operator.ts';
-
-/** A route without a line in one of these files is a compile error. */
-const operations: Readonly<Record<keyof typeof allRoutes, Operation>> = {
-  ...catalogOperations,
-  ...agentOperations,
-  ...eventOperations,
-  ...operatorOperations,
-  ...aclOperations,
-};
 
 type Json = Readonly<Record<string, unknown>>;
 
 /**
  * `strict`: responses may have no other keys than those of their schemas. For tests; clients have to accept keys of later versions.
  */
-export function openApiDocument({ strict = false } = {}): Json {
+export async function openApiDocument({ strict = false } = {}): Promise<Json> {
   const components: Record<string, unknown> = {};
   const schemaOf = (schema: z.ZodType, io: 'input' | 'output') => {
     const {
@@ -40,9 +26,9 @@ export function openApiDocument({ strict = false } = {}): Json {
       ? { [of]: { schema: of.startsWith('text/') ? { type: 'string' } : {} } }
       : { 'application/json': { schema: schemaOf(of, io) } };
   const paths: Record<string, Record<string, unknown>> = {};
-  for (const [key, operation] of Object.entries(operations)) {
+  for (const [key, route] of Object.entries(allRoutes)) {
     const [method = '', path = ''] = key.split(' ');
-    const route = allRoutes[key as keyof typeof allRoutes];
+    const operation = await route.describe();
     const { body, answer } = operation;
     paths[path] ??= {};
     paths[path][method.toLowerCase()] = {

@@ -8,6 +8,6 @@ const loadDocument = lazyImport(() => import('./document.ts'));
 export const openApiRoutes = {
   'GET /v1/openapi.json': {
     access: 'anyone',
-    handler: async () => json((await loadDocument()).openApiDocument()),
+    handler: async () => json(await (await loadDocument()).openApiDocument()),
   },
 } satisfies Routes;

@@ -4,14 +4,20 @@ import type { ValueSeries } from '../../../proto/rpc.ts';
 import { requireCheckRead } from '../../acl/require-check-read.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { ApiValue, CheckValues } from './check-values-schemas.ts';
 
-export const checkValueRoutes = {
+const schemas = () => import('./check-values-schemas.ts');
+
+export const checkValueRoutes = defineRoutes(schemas, {
   'GET /v1/health/values/{node}': { access: { inHandler: ['node:read', 'service:read'] }, handler: values },
-} satisfies Routes;
+});
 
 /** Rejects with NOT_FOUND if the agent of the node is not connected to a server. */
-async function values(request: ApiRequest, { facts, local, rpc }: RouteContext): Promise<ApiResponse> {
+async function values(
+  request: ApiRequest,
+  { facts, local, rpc }: RouteContext,
+): Promise<ApiResponse<CheckValues>> {
   const node = request.required('Missing node name');
   const check = request.get('check');
   if (check === '')
@@ -22,18 +28,14 @@ async function values(request: ApiRequest, { facts, local, rpc }: RouteContext):
   return json({ Node: node, Check: check, Values: found.map(valueJson) });
 }
 
-export type ValueJson = ReturnType<typeof valueJson>;
-
-function valueJson({ name, unit, warning, critical, periods }: ValueSeries) {
+function valueJson({ name, unit, warning, critical, periods }: ValueSeries): ApiValue {
   return {
-    /** '' for the time that a run took. */
     Name: name,
     Unit: unit,
     Warning: warning,
     Critical: critical,
     Periods: periods.map(({ stepMs, points }) => ({
       StepSeconds: stepMs / 1_000,
-      /** Start of the step in Unix seconds, then the lowest, the mean and the highest value. */
       Points: points.map(([atMs, low, mean, high]) => [atMs / 1_000, low, mean, high]),
     })),
   };

@@ -8,21 +8,22 @@ import { formatAddress } from '../../../proto/text/address.ts';
 import type { Member } from '../../gossip/membership.ts';
 import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
 import { json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { ClusterStatus, ServerState } from './cluster-status-schemas.ts';
 
 /** The page must learn soon that no server responds. */
 const timeoutMs = 3_000;
 
-export const clusterStatusRoutes = {
+const schemas = () => import('./cluster-status-schemas.ts');
+
+export const clusterStatusRoutes = defineRoutes(schemas, {
   'GET /v1/status/cluster': {
     access: 'anyone',
     handler: async (_request, context) => json(await clusterStatus(context)),
   },
-} satisfies Routes;
+});
 
-export type ClusterStatus = Awaited<ReturnType<typeof clusterStatus>>;
-
-async function clusterStatus(context: RouteContext) {
+async function clusterStatus(context: RouteContext): Promise<ClusterStatus> {
   const { clock, facts, membership, rpc } = context;
   const answer = await rpc.call('status', {}, { timeoutMs }).catch((error: unknown) => {
     if (isExpected(error)) return messageOf(error);
@@ -35,21 +36,17 @@ async function clusterStatus(context: RouteContext) {
     Agent: facts.node,
     Datacenter: facts.datacenter,
     Version: facts.version,
-    /** Why no server responds; '' if one does. */
     Error: typeof answer === 'string' ? answer : '',
-    /** Name of the server that answers this agent; '' if the agent is a server itself, or if none responds. */
     ConnectedTo: context.poolStatus()?.used?.name ?? '',
-    /** '' while nothing can be written. */
     Leader: status?.leaderName ?? '',
     Term: status?.term ?? 0,
     LastOffset: status?.lastOffset ?? 0,
     Log: status?.logId ?? '',
-    /** The voters; without a response of a server, all servers that gossip knows. */
     Servers: servers,
   };
 }
 
-function serverOf(member: Member, status: ServerStatus | null) {
+function serverOf(member: Member, status: ServerStatus | null): ServerState[] {
   const tag = serverAddressFromTags(member);
   if (tag === null) return [];
   const address = formatAddress(tag.rpc);
@@ -61,7 +58,6 @@ function serverOf(member: Member, status: ServerStatus | null) {
       Address: address,
       State: member.state,
       Since: new Date(member.sinceMs).toISOString(),
-      /** Address of its web page; '' if it accepts no connections from other hosts. */
       Page:
         port === undefined
           ? ''

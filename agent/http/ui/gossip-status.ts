@@ -6,18 +6,21 @@
 import type { Access } from '../../../proto/acl/access.ts';
 import { estimate } from '../../gossip/serf/coordinate-distance.ts';
 import { json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { GossipStatus } from './gossip-status-schemas.ts';
 
 const membersMax = 200;
 
-export const gossipStatusRoutes = {
+const schemas = () => import('./gossip-status-schemas.ts');
+
+export const gossipStatusRoutes = defineRoutes(schemas, {
   'GET /v1/status/gossip': {
     access: { filtered: ['node:read'] },
     handler: async ({ access }, context) => json(await gossipStatus(access, context)),
   },
-} satisfies Routes;
+});
 
-async function gossipStatus(access: Access, { facts, membership }: RouteContext) {
+async function gossipStatus(access: Access, { facts, membership }: RouteContext): Promise<GossipStatus> {
   const coordinates = await membership.coordinates();
   const stats = await membership.stats();
   const own = coordinates.get(facts.node);

@@ -4,18 +4,21 @@ import { runCheck, setMaintenance } from '../../local/remote-work.ts';
 import { parseEnable } from '../consul/agent.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import type { RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { RemoteRun } from './remote-work-schemas.ts';
 
-export const remoteWorkRoutes = {
+const schemas = () => import('./remote-work-schemas.ts');
+
+export const remoteWorkRoutes = defineRoutes(schemas, {
   'PUT /v1/health/run/{node}': { access: 'operator:write', handler: run },
   'PUT /v1/health/maintenance/{node}': { access: 'operator:write', handler: maintenance },
-} satisfies Routes;
+});
 
 /** A check may run for a minute. */
 const timeoutMs = 65_000;
 
 /** `?check=ID` */
-async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse<RemoteRun>> {
   const node = request.required('Missing node name');
   request.access.require('node:write', node);
   const check = request.get('check');

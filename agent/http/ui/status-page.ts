@@ -6,12 +6,12 @@ import { ResponseCache } from '../consul/response-cache.ts';
 import { readAvailability } from '../events/history.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { page, rootRoutes } from '../root.ts';
-import type { Route, RouteContext, Routes } from '../route.ts';
+import { defineRoutes, type Route, type RouteContext, type Routes } from '../route.ts';
 
 const historyMs = 30 * 86_400_000;
 const timeoutMs = 3_000;
 
-const html: Route = {
+const html: Route<never> = {
   access: 'anyone',
   handler: (_request, context) => {
     configOf(context);
@@ -19,10 +19,12 @@ const html: Route = {
   },
 };
 
-export const statusPageRoutes = {
+const schemas = () => import('./status-page-schemas.ts');
+
+export const statusPageRoutes = defineRoutes(schemas, {
   'GET /status': html,
   'GET /v1/status/page': { access: 'anyone', handler: (_request, context) => respond(context) },
-} satisfies Routes;
+});
 
 /** All routes of `ports.status_page`. */
 export const statusListenerRoutes: Routes = {
@@ -34,11 +36,13 @@ export const statusListenerRoutes: Routes = {
 /** All visitors share one response, so their number does not change the load of the servers. A reload starts a new cache. */
 const caches = new WeakMap<StatusPageConfig, ResponseCache>();
 
-async function respond(context: RouteContext): Promise<ApiResponse> {
+async function respond(context: RouteContext): Promise<ApiResponse<StatusPage>> {
   const config = configOf(context);
   const cache = caches.get(config) ?? new ResponseCache(context.clock);
   caches.set(config, cache);
-  return json(await cache.get('', '', () => readPage(config, context)), { 'Cache-Control': 'no-cache' });
+  return json<StatusPage>(await cache.get('', '', () => readPage(config, context)), {
+    'Cache-Control': 'no-cache',
+  });
 }
 
 function configOf({ config }: RouteContext): StatusPageConfig {

@@ -4,7 +4,8 @@ import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { ApiCheck, ApiNode, ApiService, ApiSnapshot } from './api-types.ts';
+import type { ApiCheck, CatalogService } from '../../http/consul/row-schemas.ts';
+import type { ApiSnapshot, SnapshotNode } from '../../http/events/event-routes-schemas.ts';
 import { groupBy } from './group-by.ts';
 
 export interface Check {
@@ -118,12 +119,12 @@ function maintenanceCheck({ Node, Check: id, Service, Output, Time }: HealthEven
   return { node: Node, id, ...texts, ...service, status: 'maintenance', sinceMs: Date.parse(Time) };
 }
 
-function toNode(row: ApiNode, services: readonly Service[]): Node {
+function toNode(row: SnapshotNode, services: readonly Service[]): Node {
   const { Node: name, Address: address, Meta: meta, State: state } = row;
   return { name, address, meta: meta ?? {}, state, sinceMs: 0, checks: new Map(), services };
 }
 
-function toService(row: ApiService): Service {
+function toService(row: CatalogService): Service {
   const address = row.ServiceAddress || row.Address;
   return {
     node: row.Node,

@@ -5,8 +5,8 @@
 import { computed, signal } from '@preact/signals';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { connect } from '../../client/index.ts';
+import type { ApiSnapshot } from '../../http/events/event-routes-schemas.ts';
 import { deniesByDefault, needsToken, request, tokenHeaders } from './api.ts';
-import type { ApiSnapshot } from './api-types.ts';
 import { Catalog } from './catalog.ts';
 import { findProblems } from './problems.ts';
 import { listServices } from './services.ts';

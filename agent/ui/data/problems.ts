@@ -1,4 +1,6 @@
 /** What is wrong now: the failed nodes, and the bad checks of the others. */
+
+import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 import {
   type Catalog,
   type Check,
@@ -7,7 +9,7 @@ import {
   maintenanceReason,
   type Node,
 } from './catalog.ts';
-import { findSilence, type Silence } from './silence-match.ts';
+import { findSilence } from './silence-match.ts';
 
 export interface Problem {
   readonly node: Node;
@@ -24,7 +26,7 @@ export interface Problem {
 const badStatuses = ['failed', 'critical', 'stale', 'warning'];
 
 /** The worst first, of equal ones the newest first. */
-export function findProblems(catalog: Catalog, silences: readonly Silence[] = []): Problem[] {
+export function findProblems(catalog: Catalog, silences: readonly ApiSilence[] = []): Problem[] {
   const problems: Problem[] = [];
   for (const node of catalog.nodes.values()) {
     if (node.state === 'failed') {
@@ -47,7 +49,7 @@ export function findProblems(catalog: Catalog, silences: readonly Silence[] = []
 function expectedReason(
   node: Node,
   check: Check | undefined,
-  silences: readonly Silence[],
+  silences: readonly ApiSilence[],
 ): string | undefined {
   const maintenance = maintenanceReason(node, check?.serviceId ?? '');
   if (maintenance !== undefined) return `Maintenance: ${maintenance}`;

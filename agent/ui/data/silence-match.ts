@@ -1,30 +1,13 @@
 /** Which silence applies to a failure. */
 import { matchesGlob } from '../../../proto/text/glob.ts';
+import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 import type { Check, Node } from './catalog.ts';
-
-/** `/v1/silences` */
-export interface Silence {
-  readonly ID: string;
-  readonly Node: string;
-  readonly Service: string;
-  readonly Check: string;
-  readonly Tag: string;
-  readonly Labels: Readonly<Record<string, string>>;
-  readonly By: string;
-  readonly Reason: string;
-  /** Go duration, as in `Cron` silences: the length of each. */
-  readonly For: string;
-  readonly Cron: string;
-  readonly Timezone: string;
-  readonly ActiveUntil: string;
-  readonly Next: string;
-}
 
 /** `target.check` is undefined for the node itself. As on the servers, a pattern matches only names that exist. */
 export function findSilence(
-  all: readonly Silence[],
+  all: readonly ApiSilence[],
   { node, check }: { readonly node: Node; readonly check: Check | undefined },
-): Silence | undefined {
+): ApiSilence | undefined {
   const matches = (pattern: string, names: readonly string[]) =>
     pattern === '' || names.some((name) => name !== '' && matchesGlob(pattern, name));
   return all.find(

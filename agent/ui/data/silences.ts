@@ -1,15 +1,15 @@
 /** Silences (`/v1/silences`): matching problems send no notifications. */
 import { signal } from '@preact/signals';
+import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 import { request } from './api.ts';
-import type { Silence } from './silence-match.ts';
 
 const everyMs = 30_000;
 
-export const silences = signal<readonly Silence[]>([]);
+export const silences = signal<readonly ApiSilence[]>([]);
 
 /** Without the permission to read them, the list stays empty. */
 export async function loadSilences(): Promise<void> {
-  silences.value = await request<Silence[]>('/v1/silences').catch(() => silences.peek());
+  silences.value = await request<ApiSilence[]>('/v1/silences').catch(() => silences.peek());
 }
 
 export function startSilences(): void {

@@ -1,7 +1,7 @@
 /** The state of the agent and of the servers, asked every few seconds: the page must never show old data as if it were new. */
 import { computed, signal } from '@preact/signals';
+import type { ClusterStatus, ServerState } from '../../http/ui/cluster-status-schemas.ts';
 import { request } from './api.ts';
-import type { ClusterStatus, ServerState } from './api-types.ts';
 import { describeTrouble, type Trouble } from './trouble.ts';
 
 const everyMs = 4_000;

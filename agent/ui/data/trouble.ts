@@ -1,5 +1,5 @@
 /** Why the page may not show the truth, in one sentence, or null. */
-import type { ClusterStatus } from './api-types.ts';
+import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 
 export interface Trouble {
   readonly kind: 'agent gone' | 'no quorum' | 'no leader';

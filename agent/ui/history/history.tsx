@@ -1,6 +1,6 @@
 /** The last hours, days and weeks of a check, node or service: a bar of its statuses, uptime by day, and its changes. */
 import { useState } from 'preact/hooks';
-import type { ApiHistory, ApiSpan } from '../data/api-types.ts';
+import type { ApiHistory, ApiSpan } from '../../http/events/history-schemas.ts';
 import { usePolled } from '../data/polled.ts';
 import { useMore } from '../parts/more.tsx';
 import { Output } from '../parts/output.tsx';

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ApiValue } from '../data/api-types.ts';
+import type { ApiValue, CheckValues } from '../../http/ui/check-values-schemas.ts';
 import { type Check, hasRuns } from '../data/catalog.ts';
 import { usePolled } from '../data/polled.ts';
 import { drawChart, formatValue, height, width } from '../text/chart.ts';
@@ -37,7 +37,7 @@ export function Values({ checks }: { checks: readonly Check[] }) {
 function Charts({ check: { node, id }, choice }: { check: Check; choice: ComponentChildren }) {
   const [isLong, setLong] = useState(false);
   const path = `/v1/health/values/${encodeURIComponent(node)}?${new URLSearchParams({ check: id })}`;
-  const [found] = usePolled<{ Values: readonly ApiValue[] }>(path, everyMs);
+  const [found] = usePolled<CheckValues>(path, everyMs);
   const values = typeof found === 'object' ? found.Values : [];
   if (values.length === 0 && !choice) return null;
   return (

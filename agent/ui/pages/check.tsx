@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
+import type { ApiCheck } from '../../http/consul/row-schemas.ts';
 import { request } from '../data/api.ts';
-import type { ApiCheck } from '../data/api-types.ts';
 import { type Check, hasRuns, maintenanceReason } from '../data/catalog.ts';
 import { useCatalog } from '../data/live.ts';
 import { CheckHistory } from '../history/history.tsx';
@@ -57,11 +57,9 @@ export function CheckPage({ node: nodeName, id }: { node: string; id: string }) 
   );
 }
 
-type LiveCheck = ApiCheck & { readonly OutputLive?: boolean; readonly OutputTime?: string };
-
 /** The catalog has the output of the last change; the newest one comes from the agent that runs the check. */
 function NewestOutput({ check }: { check: Check }) {
-  const [newest, setNewest] = useState<LiveCheck>();
+  const [newest, setNewest] = useState<ApiCheck>();
   const { node, id, sinceMs } = check;
   // After a change there is a new output
   useEffect(() => {
@@ -69,7 +67,7 @@ function NewestOutput({ check }: { check: Check }) {
     const read = async () => {
       const filter = `CheckID == ${JSON.stringify(id)}`;
       const query = new URLSearchParams({ output: 'live', stale: '', filter });
-      const found = await request<LiveCheck[]>(`/v1/health/node/${encodeURIComponent(node)}?${query}`).catch(
+      const found = await request<ApiCheck[]>(`/v1/health/node/${encodeURIComponent(node)}?${query}`).catch(
         () => [],
       );
       if (isCurrent) setNewest(found[0]);

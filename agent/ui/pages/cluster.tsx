@@ -1,25 +1,13 @@
+import type { AutopilotState } from '../../http/consul/operator-schemas.ts';
 import { usePolled } from '../data/polled.ts';
 import { status } from '../data/status.ts';
 import { Gossip, memberColumns } from '../parts/gossip.tsx';
 import { Table } from '../parts/table.tsx';
 
-/** `/v1/operator/autopilot/state`, which has status 200 also if a server is unhealthy. */
-interface Autopilot {
-  readonly FailureTolerance: number;
-  readonly Servers: Readonly<Record<string, AutopilotServer>>;
-}
-interface AutopilotServer {
-  readonly Name: string;
-  readonly Status: string;
-  readonly LastContact: string;
-  readonly LastIndex: number;
-  readonly Healthy: boolean;
-}
-
 const everyMs = 5_000;
 
 export function Cluster() {
-  const [found] = usePolled<Autopilot>('/v1/operator/autopilot/state', everyMs);
+  const [found] = usePolled<AutopilotState>('/v1/operator/autopilot/state', everyMs);
   const autopilot = typeof found === 'object' && status.value?.Leader !== '' ? found : undefined;
   const { Servers: servers = [], Leader = '', Term = 0, LastOffset = 0 } = status.value ?? {};
   const details = new Map(Object.values(autopilot?.Servers ?? {}).map((server) => [server.Name, server]));

@@ -1,36 +1,15 @@
 /** The receivers, what was sent and what failed, and the silences. */
+
+import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
+import type { NotifyStatus } from '../../http/notify/status-schemas.ts';
 import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
-import type { Silence } from '../data/silence-match.ts';
 import { silences } from '../data/silences.ts';
 import { ChangeButton } from '../parts/actions.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
 import { At } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href } from '../route.ts';
-
-/** `/v1/notify/status` */
-interface NotifyStatus {
-  readonly Configured: boolean;
-  readonly Receivers: ReadonlyArray<{
-    readonly Name: string;
-    readonly Reachable: boolean;
-    readonly Waiting: number;
-    readonly Delivered: number;
-    readonly Failed: number;
-    readonly LastError: string;
-  }>;
-  readonly Recent: readonly Result[];
-}
-
-interface Result {
-  readonly Time: string;
-  readonly Receiver: string;
-  readonly Number: number;
-  readonly Title: string;
-  readonly Result: string;
-  readonly Detail: string;
-}
 
 const everyMs = 5_000;
 const overviewEveryMs = 30_000;
@@ -148,7 +127,7 @@ function Silences() {
   );
 }
 
-function describe({ Node, Service, Check, Tag, Labels }: Silence): string {
+function describe({ Node, Service, Check, Tag, Labels }: ApiSilence): string {
   const patterns = Object.entries({ node: Node, service: Service, check: Check, tag: Tag, ...Labels });
   return patterns
     .filter(([, pattern]) => pattern !== '')

@@ -2,6 +2,8 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import type { AddedSilence } from '../../http/notify/silences-schemas.ts';
+import type { RemoteRun } from '../../http/ui/remote-work-schemas.ts';
 import { isReadOnly, request } from '../data/api.ts';
 import { loadSilences } from '../data/silences.ts';
 import { formatTime } from '../text/time.ts';
@@ -36,7 +38,7 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
   const run = () =>
     attempt('Running …', async () => {
       const path = `/v1/health/run/${encodeURIComponent(node)}?${new URLSearchParams({ check })}`;
-      const answer = await request<RunAnswer>(path, { method: 'PUT', timeoutMs: 70_000 });
+      const answer = await request<RemoteRun>(path, { method: 'PUT', timeoutMs: 70_000 });
       return `${answer.RollcallStatus} after ${answer.DurationMs} ms: ${answer.Output.trim().slice(0, 500)}`;
     });
   const setMaintenance = (enable: boolean, reason: string) =>
@@ -49,7 +51,7 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
     attempt('One moment …', async () => {
       const match = { Node: node, Service: target.service ?? '', Check: check };
       const body = { ...match, For: fields.length, Reason: fields.reason, By: fields.by };
-      const stored = await request<{ ActiveUntil: string }>('/v1/silences', { method: 'PUT', body });
+      const stored = await request<AddedSilence>('/v1/silences', { method: 'PUT', body });
       await loadSilences();
       return `Silenced until ${formatTime(Date.parse(stored.ActiveUntil), Date.now())}.`;
     });
@@ -113,12 +115,6 @@ export function ChangeButton({
       <output class="outcome">{error}</output>
     </>
   );
-}
-
-interface RunAnswer {
-  readonly RollcallStatus: string;
-  readonly Output: string;
-  readonly DurationMs: number;
 }
 
 interface Fields {

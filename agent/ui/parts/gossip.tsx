@@ -1,22 +1,11 @@
 /** The members as the agent of this page sees them by gossip, also while the servers are gone. */
+
+import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
 import { usePolled } from '../data/polled.ts';
 import { nodeHref } from '../route.ts';
 import { Since } from './since.tsx';
 import { Status } from './status.tsx';
 import { type Columns, Table } from './table.tsx';
-
-/** `/v1/status/gossip` */
-interface GossipStatus {
-  readonly Agent: string;
-  readonly Counts: Readonly<Record<string, number>>;
-  readonly HealthScore: number;
-  readonly Members: ReadonlyArray<{
-    readonly Name: string;
-    readonly State: string;
-    readonly Since: string;
-    readonly RttMs: number | null;
-  }>;
-}
 
 const everyMs = 5_000;
 

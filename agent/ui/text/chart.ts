@@ -1,5 +1,5 @@
 /** Geometry of a chart: values to coordinates, without a library. */
-import type { ApiValue } from '../data/api-types.ts';
+import type { ApiValue } from '../../http/ui/check-values-schemas.ts';
 
 type Point = ApiValue['Periods'][number]['Points'][number];
 

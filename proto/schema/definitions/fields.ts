@@ -3,25 +3,10 @@ import { z } from 'zod';
 import { messageOf } from '../../errors.ts';
 import type { Endpoint } from '../../host.ts';
 import { parseAddress } from '../../text/address.ts';
-import { durationFromNanoseconds, parseDuration } from '../../text/duration.ts';
+import { parseDuration } from '../../text/duration.ts';
 import type { Path } from './problem.ts';
 
-/** Duration in Go's syntax, converted to milliseconds. A number is in nanoseconds, as in Consul's JSON. */
-export const duration = z
-  .union([z.string(), z.number()], { error: 'must be a duration such as "10s"' })
-  .transform((value, context) => {
-    if (typeof value === 'number') return durationFromNanoseconds(value);
-    const parsed = parseDuration(value);
-    if (parsed.ok) return parsed.ms;
-    context.issues.push({
-      code: 'custom',
-      message: `must be a duration such as "10s", "1m30s" or "500ms" (${parsed.message})`,
-      input: value,
-      params: { consul: `Request decode failed: ${parsed.message}` },
-    });
-    return z.NEVER;
-  })
-  .meta({ description: 'A duration such as "10s", "1m30s" or "500ms".', examples: ['10s'] });
+export { duration } from './duration.ts';
 
 const sizeFactors: Readonly<Record<string, number>> = {
   '': 1,

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
-import type { ApiCheck, ApiSnapshot } from '../../../agent/ui/data/api-types.ts';
+import type { ApiCheck, CatalogService } from '../../../agent/http/consul/row-schemas.ts';
+import type { ApiSnapshot, SnapshotNode } from '../../../agent/http/events/event-routes-schemas.ts';
+import type { ApiSilence } from '../../../agent/http/notify/silences-schemas.ts';
 import { Catalog } from '../../../agent/ui/data/catalog.ts';
 import { groupProblems } from '../../../agent/ui/data/problem-groups.ts';
 import { findProblems, nodeStatus } from '../../../agent/ui/data/problems.ts';
 import { listServices } from '../../../agent/ui/data/services.ts';
-import type { Silence } from '../../../agent/ui/data/silence-match.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
 
@@ -12,19 +13,33 @@ const time = '2026-12-21T03:12:00.000Z';
 
 function check(Node: string, CheckID: string, RollcallStatus: string, ServiceID = ''): ApiCheck {
   const texts = { Name: `${CheckID} check`, Notes: '', Output: `${CheckID} of ${Node}`, Type: 'http' };
-  const service = { ServiceID, ServiceName: ServiceID, ServiceTags: [] };
-  return { Node, CheckID, RollcallStatus, ...texts, ...service, Definition: {}, LastChange: time };
+  const service = { ServiceID, ServiceName: ServiceID, ServiceTags: [] as readonly string[] };
+  return {
+    Node,
+    CheckID,
+    RollcallStatus,
+    ...texts,
+    ...service,
+    Definition: {},
+    LastChange: time,
+  } as ApiCheck;
 }
+
+const shop: Partial<CatalogService> = {
+  Address: '10.0.0.1',
+  ServiceID: 'shop',
+  ServiceName: 'shop',
+  ServiceTags: ['http'],
+  ServiceAddress: '',
+  ServicePort: 80,
+};
 
 function snapshot(nodes: readonly string[], checks: readonly ApiCheck[]): ApiSnapshot {
   return {
     Offset: 7,
     Log: 'log-1',
-    Nodes: nodes.map((Node) => ({ Node, Address: '10.0.0.1', Meta: null, State: 'alive' })),
-    Services: nodes.map((Node) => ({
-      ...{ Node, Address: '10.0.0.1', ServiceID: 'shop', ServiceName: 'shop', ServiceTags: ['http'] },
-      ...{ ServiceAddress: '', ServicePort: 80 },
-    })),
+    Nodes: nodes.map((Node) => ({ Node, Address: '10.0.0.1', Meta: null, State: 'alive' }) as SnapshotNode),
+    Services: nodes.map((Node) => ({ ...shop, Node }) as CatalogService),
     Checks: [...nodes.map((node) => check(node, 'serfHealth', 'passing')), ...checks],
   };
 }
@@ -92,9 +107,11 @@ test('a silence applies to what it names, and only while it is active', () => {
     For: '2h',
     Cron: '',
     Timezone: '',
+    Start: '',
+    End: '',
   };
   const silence = { ...empty, By: 'anna', Reason: 'known', ActiveUntil: time, Next: '' };
-  const reasons = (fields: Partial<Silence>) =>
+  const reasons = (fields: Partial<ApiSilence>) =>
     findProblems(catalog, [{ ...silence, ...fields }]).map(({ expected }) => expected);
   expect(reasons({ Node: 'WEB-*' })).toEqual(['Silenced by anna: known']);
   expect(reasons({ Service: 'shop', Check: 'http' })).toEqual(['Silenced by anna: known']);

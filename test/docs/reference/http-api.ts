@@ -1,6 +1,6 @@
 /** The page about the HTTP API, from the OpenAPI document. */
 import { openApiDocument } from '../../../agent/http/openapi/document.ts';
-import { blocking } from '../../../agent/http/openapi/operation.ts';
+import { blocking } from '../../../agent/http/openapi/parameters.ts';
 import { code, page, table } from './markdown.ts';
 import type { Schema } from './schema-keys.ts';
 
@@ -16,7 +16,7 @@ interface Operation {
   readonly responses: { readonly 200: Body };
 }
 
-const { paths, components } = openApiDocument() as {
+const { paths, components } = (await openApiDocument()) as {
   paths: Record<string, Record<string, Operation>>;
   components: { schemas: Record<string, Schema> };
 };

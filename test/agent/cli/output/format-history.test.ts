@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { formatHistory } from '../../../../agent/cli/output/format-history.ts';
-import type { History } from '../../../../agent/http/events/history.ts';
+import type { ApiHistory } from '../../../../agent/http/events/history-schemas.ts';
 
 const startMs = Date.parse('2026-11-22T02:00:00.000Z');
 const at = (minutes: number) => new Date(startMs + minutes * 60_000).toISOString();
 
 /** The history of one hour. Each span has its first minute. */
-function hour(...spans: Array<[minute: number, Status: string, Output?: string]>): History {
+function hour(...spans: Array<[minute: number, Status: string, Output?: string]>): ApiHistory {
   return {
     Node: 'web-1',
     Check: 'http',

@@ -5,7 +5,7 @@ import { Api } from '../../../../agent/cli/http-api.ts';
 import { widthOf } from '../../../../agent/cli/output/width.ts';
 import { ClusterData } from '../../../../agent/cli/top/cluster-data.ts';
 import { TopView } from '../../../../agent/cli/top/view.ts';
-import type { ClusterStatus } from '../../../../agent/http/ui/cluster-status.ts';
+import type { ClusterStatus, ServerState } from '../../../../agent/http/ui/cluster-status-schemas.ts';
 
 function top(Output = '') {
   const data = new ClusterData(new Api('127.0.0.1'), 2_000);
@@ -43,7 +43,11 @@ test('without a leader the screen says STALE and nothing is green', () => {
   expect(render()).toContain('\u001b[32m');
   data.status.value = {
     Leader: '',
-    Servers: [{ State: 'alive' }, { State: 'failed' }, { State: 'failed' }],
+    Servers: [
+      { State: 'alive' },
+      { State: 'failed' },
+      { State: 'failed' },
+    ] as readonly Partial<ServerState>[],
   } as ClusterStatus;
   expect(render()).toContain('STALE: no leader, 2 of 3 servers are gone');
   expect(render()).not.toContain('\u001b[32m');

@@ -53,7 +53,7 @@ test('the JSON of every GET route of a running agent has the documented form, wi
   await agent.request('PUT', '/v1/events/cursors/me', { Offset: 1 });
   await agent.request('PUT', '/v1/silences', { Node: 'x', By: 'me', Reason: 'test', For: '1h' });
 
-  const { paths, components } = openApiDocument({ strict: true }) as {
+  const { paths, components } = (await openApiDocument({ strict: true })) as {
     readonly paths: Record<string, { readonly get?: Operation }>;
     readonly components: object;
   };

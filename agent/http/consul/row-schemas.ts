@@ -1,12 +1,11 @@
-/** Responses about nodes, services, checks and members. */
+/** Schemas of the nodes, services, checks and members that `json-shapes.ts` makes for several route files. */
 import { z } from 'zod';
+import { count, text, texts } from '../openapi/fields.ts';
+import type { JsonOf } from '../openapi/operation.ts';
+import { blocking } from '../openapi/parameters.ts';
 
-const text = z.string();
-export const texts = z.record(z.string(), z.string());
-export const count = z.int().nonnegative();
 const indexes = { CreateIndex: count, ModifyIndex: count };
 const time = z.string().describe("RFC 3339, or ''.");
-const status = z.enum(['passing', 'warning', 'critical']);
 const address = z.object({ Address: text, Port: count });
 const addresses = z.record(z.string(), address).optional();
 const weights = z.object({ Passing: z.int(), Warning: z.int() });
@@ -25,12 +24,15 @@ export const node = z
     ...indexes,
   })
   .meta({ id: 'Node' });
+export type ApiNode = JsonOf<typeof node>;
 
 const checkFields = {
   Node: text,
   CheckID: text,
   Name: text,
-  Status: status.describe("The status for Consul's clients."),
+  Status: text.describe(
+    "For Consul's clients: `passing`, `warning` or `critical`, unless `/v1/catalog/register` got another one.",
+  ),
   Notes: text,
   Output: text,
   ServiceID: text,
@@ -39,13 +41,13 @@ const checkFields = {
   Type: text,
   Definition: z.record(z.string(), z.unknown()),
   ...indexes,
-  RollcallStatus: z
-    .enum(['pending', 'passing', 'warning', 'critical', 'stale', 'maintenance'])
-    .describe('The real status.'),
+  RollcallStatus: text.describe('The real status: also `pending`, `stale` or `maintenance`.'),
   LastChange: time,
 };
 const liveOutput = { OutputLive: z.boolean().optional(), OutputTime: text.optional() };
 export const check = z.object({ ...checkFields, ...liveOutput }).meta({ id: 'Check' });
+export type ApiCheck = JsonOf<typeof check>;
+
 export const localCheck = z
   .object({
     ...checkFields,
@@ -56,6 +58,7 @@ export const localCheck = z
     Restored: z.boolean().describe('The status is that from before a restart of the agent.'),
   })
   .meta({ id: 'LocalCheck' });
+export type ApiLocalCheck = JsonOf<typeof localCheck>;
 
 const serviceFields = {
   Kind: text.optional(),
@@ -71,9 +74,13 @@ const serviceFields = {
 export const localService = z
   .object({ ...serviceFields, Meta: texts, Datacenter: text })
   .meta({ id: 'LocalService' });
+export type ApiLocalService = JsonOf<typeof localService>;
+
 export const instance = z
   .object({ ...serviceFields, Meta: texts.nullable(), Proxy: proxy, Connect: z.object({}), ...indexes })
   .meta({ id: 'Service' });
+export type ApiInstance = JsonOf<typeof instance>;
+
 export const catalogService = z
   .object({
     ID: text.describe('Id of the node.'),
@@ -97,12 +104,17 @@ export const catalogService = z
     ...indexes,
   })
   .meta({ id: 'CatalogService' });
+export type CatalogService = JsonOf<typeof catalogService>;
+
 export const serviceHealth = z.object({ Node: node, Service: instance, Checks: z.array(check) });
+export type ServiceHealth = JsonOf<typeof serviceHealth>;
+
 export const localHealth = z.object({
   AggregatedStatus: z.enum(['passing', 'warning', 'critical', 'maintenance']),
-  Service: localService,
-  Checks: z.array(localCheck),
+  Service: localService.nullable().describe('Null with status 404, as is `Checks`.'),
+  Checks: z.array(localCheck).nullable(),
 });
+export type LocalHealth = JsonOf<typeof localHealth>;
 
 export const member = z
   .object({
@@ -119,8 +131,13 @@ export const member = z
     DelegateCur: count,
   })
   .meta({ id: 'Member' });
+export type ApiMember = JsonOf<typeof member>;
 
 export const coordinate = z
   .object({ Vec: z.array(z.number()), Error: z.number(), Adjustment: z.number(), Height: z.number() })
   .meta({ id: 'Coordinate' });
 export const nodeCoordinate = z.object({ Node: text, Segment: text, Coord: coordinate });
+export type NodeCoordinate = JsonOf<typeof nodeCoordinate>;
+
+/** For the routes of Consul's service mesh. */
+export const noMesh = { query: blocking, answer: z.array(z.never()) };

@@ -1,12 +1,13 @@
-/** Converts the bodies of `/v1/catalog/register` and `deregister` to commands for the Raft log. */
+/** Schemas and descriptions of the routes in `catalog-register.ts`. Converts their bodies to commands for the Raft log. */
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { mainPort, servicePorts } from '../../../proto/schema/definitions/service-ports.ts';
 import { durationFromNanoseconds, formatDuration } from '../../../proto/text/duration.ts';
 import { parseJsonBody } from '../body.ts';
-import { decodeBody } from '../body-schemas.ts';
 import { error500 } from '../consul-errors.ts';
+import { decodeBody } from '../decode-body.ts';
+import type { Operations } from '../openapi/operation.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 
@@ -63,7 +64,7 @@ const checkInput = z.strictObject({
   ...ignoredKeys,
 });
 
-export const registerInput = z.strictObject({
+const registerInput = z.strictObject({
   datacenter: text,
   id: text,
   node: text,
@@ -79,7 +80,7 @@ export const registerInput = z.strictObject({
 
 const compiledRegisterInput = z.compile(registerInput);
 
-export const deregisterInput = z.strictObject({
+const deregisterInput = z.strictObject({
   node: text,
   datacenter: text,
   address: text,
@@ -88,6 +89,19 @@ export const deregisterInput = z.strictObject({
   namespace: anything,
   partition: anything,
 });
+
+export const operations = {
+  'PUT /v1/catalog/register': {
+    summary: 'Register a node that runs no agent, with a service and checks.',
+    body: registerInput,
+    answer: z.boolean(),
+  },
+  'PUT /v1/catalog/deregister': {
+    summary: 'Deregister a node, or one of its services or checks.',
+    body: deregisterInput,
+    answer: z.boolean(),
+  },
+} satisfies Operations;
 
 export function parseRegister(request: ApiRequest, { facts, catalog }: RouteContext): Register {
   const input = decodeBody(compiledRegisterInput, parseJsonBody(request));

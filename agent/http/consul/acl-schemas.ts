@@ -1,10 +1,9 @@
-/** `/v1/acl`: tokens and policies. */
+/** Schemas and descriptions of the routes in `acl.ts`. */
 import { z } from 'zod';
-import { agentTokenBody, bootstrapBody, policyBody, tokenBody } from '../consul/acl-bodies.ts';
-import { count } from './catalog-shapes.ts';
-import type { Operations } from './operation.ts';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+import { agentTokenBody, bootstrapBody, policyBody, tokenBody } from './acl-bodies.ts';
 
-const text = z.string();
 const stored = { Hash: text, CreateIndex: count, ModifyIndex: count };
 
 const token = z.object({
@@ -23,6 +22,8 @@ const token = z.object({
   CreateTime: text,
   ...stored,
 });
+export type Token = JsonOf<typeof token>;
+
 const listedPolicy = z.object({
   ID: text,
   Name: text,
@@ -30,17 +31,24 @@ const listedPolicy = z.object({
   Datacenters: z.array(text).nullable(),
   ...stored,
 });
+export type ListedPolicy = JsonOf<typeof listedPolicy>;
+
 const policy = listedPolicy.extend({
   Rules: text.describe("In Consul's rule language."),
   Datacenters: z.array(text).optional(),
 });
+export type Policy = JsonOf<typeof policy>;
+
 const unsupported = { answer: z.array(z.never()) };
 
-export const aclOperations = {
+const bootstrapToken = token.extend({ ID: text });
+export type BootstrapToken = JsonOf<typeof bootstrapToken>;
+
+export const operations = {
   'PUT /v1/acl/bootstrap': {
     summary: 'Create the first management token. Works once.',
     body: bootstrapBody,
-    answer: token.extend({ ID: text }),
+    answer: bootstrapToken,
   },
   'GET /v1/acl/tokens': { summary: 'All tokens, without their secrets.', answer: z.array(token) },
   'PUT /v1/acl/token': { summary: 'Create a token.', body: tokenBody, answer: token },
@@ -58,12 +66,12 @@ export const aclOperations = {
   'GET /v1/acl/policy/name/{name}': { summary: 'One policy by name.', answer: policy },
   'PUT /v1/acl/policy/{id}': { summary: 'Change a policy.', body: policyBody, answer: policy },
   'DELETE /v1/acl/policy/{id}': { summary: 'Delete a policy.', answer: z.boolean() },
-  'GET /v1/acl/roles': { summary: 'Always empty: there are no roles.', ...unsupported },
-  'PUT /v1/acl/role': { summary: 'Always fails: there are no roles.' },
-  'GET /v1/acl/auth-methods': { summary: 'Always empty: there are no auth methods.', ...unsupported },
-  'GET /v1/acl/binding-rules': { summary: 'Always empty: there are no binding rules.', ...unsupported },
   'PUT /v1/agent/token/{kind}': {
     summary: 'Set a token that the agent uses itself: `agent`, `default`, `dns` or `agent_recovery`.',
     body: agentTokenBody,
   },
+  'GET /v1/acl/roles': { summary: 'Always empty: there are no roles.', ...unsupported },
+  'PUT /v1/acl/role': { summary: 'Always fails: there are no roles.' },
+  'GET /v1/acl/auth-methods': { summary: 'Always empty: there are no auth methods.', ...unsupported },
+  'GET /v1/acl/binding-rules': { summary: 'Always empty: there are no binding rules.', ...unsupported },
 } satisfies Operations;

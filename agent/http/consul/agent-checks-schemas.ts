@@ -1,0 +1,41 @@
+/** Schemas and descriptions of the routes in `agent-checks.ts`. */
+import { z } from 'zod';
+import { checkInput } from '../../../proto/schema/definitions.ts';
+import { anything, count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+import { filter } from '../openapi/parameters.ts';
+import { localCheck } from './row-schemas.ts';
+
+export { parseCheckDefinition } from '../../../proto/schema/definitions.ts';
+
+export const ttlUpdate = z.strictObject({ status: z.string().default(''), output: z.string().default('') });
+
+const note = { note: 'Output of the check.' };
+
+const checkRun = z.object({
+  CheckID: text,
+  Result: text,
+  Output: text,
+  DurationMs: count,
+  Metrics: z.array(z.object({ Name: text, Value: z.number(), Unit: text })),
+  Details: anything,
+  From: text,
+  Status: text,
+  RollcallStatus: text,
+});
+export type ApiCheckRun = JsonOf<typeof checkRun>;
+
+export const operations = {
+  'GET /v1/agent/checks': {
+    summary: 'The checks of this host, by id.',
+    query: filter,
+    answer: z.record(z.string(), localCheck),
+  },
+  'PUT /v1/agent/check/register': { summary: 'Register a check on this host.', body: checkInput },
+  'PUT /v1/agent/check/deregister/{check_id}': { summary: 'Deregister a check.' },
+  'PUT /v1/agent/check/run/{check_id}': { summary: 'Run a check now.', answer: checkRun },
+  'PUT /v1/agent/check/pass/{check_id}': { summary: 'Set a TTL check to passing.', query: note },
+  'PUT /v1/agent/check/warn/{check_id}': { summary: 'Set a TTL check to warning.', query: note },
+  'PUT /v1/agent/check/fail/{check_id}': { summary: 'Set a TTL check to critical.', query: note },
+  'PUT /v1/agent/check/update/{check_id}': { summary: 'Set the status of a TTL check.', body: ttlUpdate },
+} satisfies Operations;

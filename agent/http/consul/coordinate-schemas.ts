@@ -1,0 +1,46 @@
+/** Schemas and descriptions of the routes in `coordinate.ts`. */
+import { z } from 'zod';
+import { text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+import { blocking } from '../openapi/parameters.ts';
+import { nodeCoordinate } from './row-schemas.ts';
+
+const optionalText = z.string().default('');
+
+export const coordinateUpdate = z.strictObject({
+  node: z.string(),
+  segment: optionalText,
+  partition: optionalText,
+  coord: z.strictObject({
+    vec: z.array(z.number()),
+    error: z.number(),
+    adjustment: z.number(),
+    height: z.number(),
+  }),
+});
+
+const datacenters = z.array(
+  z.object({ Datacenter: text, AreaID: text, Coordinates: z.array(nodeCoordinate) }),
+);
+export type Datacenters = JsonOf<typeof datacenters>;
+
+export const operations = {
+  'GET /v1/coordinate/datacenters': {
+    summary: 'The network coordinates of the servers.',
+    answer: datacenters,
+  },
+  'GET /v1/coordinate/nodes': {
+    summary: 'The network coordinates of all nodes.',
+    query: blocking,
+    answer: z.array(nodeCoordinate),
+  },
+  'PUT /v1/coordinate/update': {
+    summary: 'Accepted for clients of Consul, without an effect: coordinates come from gossip.',
+    body: coordinateUpdate,
+  },
+  'GET /v1/coordinate/node/{node}': {
+    summary: 'The network coordinate of a node.',
+    query: blocking,
+    answer: z.array(nodeCoordinate),
+  },
+} satisfies Operations;

@@ -1,0 +1,40 @@
+/** Schemas and descriptions of the routes in `event.ts`. */
+import { z } from 'zod';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+import { blocking } from '../openapi/parameters.ts';
+
+const userEvent = z.object({
+  ID: text,
+  Name: text,
+  Payload: text.nullable().describe('Base64.'),
+  NodeFilter: text,
+  ServiceFilter: text,
+  TagFilter: text,
+  Version: count,
+  LTime: count,
+});
+export type ApiUserEvent = JsonOf<typeof userEvent>;
+
+const serfEvent = z.object({ Name: text, Payload: text.nullable(), Coalesce: z.boolean() });
+export type SerfEvent = JsonOf<typeof serfEvent>;
+
+export const operations = {
+  'PUT /v1/event/fire/{name}': {
+    summary: "Send a user event in Consul's form. The body is its payload.",
+    query: { node: 'Regular expression.', service: 'Regular expression.', tag: 'Regular expression.' },
+    body: 'application/octet-stream',
+    answer: userEvent,
+  },
+  'GET /v1/event/list': {
+    summary: 'The newest user events.',
+    query: { name: 'Only events of this name.', index: blocking.index, wait: blocking.wait },
+    answer: z.array(userEvent),
+  },
+  'PUT /v1/agent/user-event/{name}': {
+    summary: 'Send a user event of Serf. The body is its payload.',
+    query: { coalesce: 'Handlers may combine several events of this name.' },
+    body: 'application/octet-stream',
+    answer: serfEvent,
+  },
+} satisfies Operations;

@@ -1,0 +1,24 @@
+/** Schemas and descriptions of the routes in `metrics.ts`. */
+import { z } from 'zod';
+import { text, texts } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const metric = z.object({ Name: text, Value: z.number(), Labels: texts });
+
+const metrics = z.object({
+  Timestamp: text,
+  Gauges: z.array(metric),
+  Points: z.array(metric),
+  Counters: z.array(metric),
+  Samples: z.array(metric),
+});
+export type ApiMetrics = JsonOf<typeof metrics>;
+
+export const operations = {
+  'GET /metrics': { summary: 'Metrics for Prometheus.', answer: 'text/plain' },
+  'GET /v1/agent/metrics': {
+    summary: 'Metrics.',
+    query: { format: '`prometheus`: text for Prometheus.' },
+    answer: metrics,
+  },
+} satisfies Operations;

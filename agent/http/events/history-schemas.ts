@@ -1,0 +1,47 @@
+/** Schemas and descriptions of the routes in `history.ts`. */
+import { z } from 'zod';
+import { availability } from '../../../proto/schema/status-page.ts';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const span = z.object({
+  Status: text,
+  From: text,
+  To: text,
+  Seconds: z.number(),
+  Offset: count,
+  Output: text,
+});
+export type ApiSpan = JsonOf<typeof span>;
+
+const history = z.object({
+  Node: text,
+  Check: text,
+  Since: text,
+  Until: text,
+  Truncated: z.boolean(),
+  Leaderless: z.array(z.object({ From: text, To: text })).describe('Times without a leader.'),
+  Status: text,
+  StatusSince: text,
+  Changes: count,
+  Uptime: z.number().min(0).max(1).nullable(),
+  Spans: z.array(span),
+});
+export type ApiHistory = JsonOf<typeof history>;
+
+export const operations = {
+  'GET /v1/events/history': {
+    summary: 'The changes of a node or check over time, and its uptime.',
+    query: {
+      node: 'Name of the node.',
+      check: 'Id of a check; default: the node itself.',
+      since: 'A duration such as `24h` (the default), or a time.',
+    },
+    answer: history,
+  },
+  'GET /v1/events/history/service/{service}': {
+    summary: 'The availability of a service over time.',
+    query: { since: 'A duration such as `24h` (the default), or a time.' },
+    answer: availability,
+  },
+} satisfies Operations;

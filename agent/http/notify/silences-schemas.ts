@@ -1,0 +1,55 @@
+/** Schemas and descriptions of the routes in `silences.ts`. */
+import { z } from 'zod';
+import { duration } from '../../../proto/schema/definitions/duration.ts';
+import { silenceMsMax } from '../../../proto/schema/notify/silence.ts';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const optionalText = z.string().default('');
+
+export const silenceBody = z.strictObject({
+  node: optionalText,
+  service: optionalText,
+  check: optionalText,
+  tag: optionalText,
+  labels: z.record(z.string(), z.string()).default({}),
+  by: optionalText,
+  reason: optionalText,
+  for: duration.refine((ms) => ms >= 1_000 && ms <= silenceMsMax, 'must be between 1s and 8784h (366 days)'),
+  start: optionalText,
+  cron: optionalText,
+  timezone: optionalText,
+  end: optionalText,
+});
+
+const silence = z.object({
+  ID: text,
+  Node: text,
+  Service: text,
+  Check: text,
+  Tag: text,
+  Labels: z.record(z.string(), text),
+  By: text,
+  Reason: text,
+  Start: text,
+  For: text,
+  Cron: text,
+  Timezone: text,
+  End: text,
+  ActiveUntil: text.describe("End of the silence that applies now, or ''."),
+  Next: text.describe("Start of the next one, or ''."),
+});
+export type ApiSilence = JsonOf<typeof silence>;
+
+const addedSilence = silence.extend({ Nodes: count, Checks: count });
+export type AddedSilence = JsonOf<typeof addedSilence>;
+
+export const operations = {
+  'GET /v1/silences': { summary: 'All silences.', answer: z.array(silence) },
+  'PUT /v1/silences': {
+    summary: 'Suppresses the notifications of matching failures for some time.',
+    body: silenceBody,
+    answer: addedSilence,
+  },
+  'DELETE /v1/silences/{id}': { summary: 'End a silence.' },
+} satisfies Operations;

@@ -1,0 +1,7 @@
+/** Schemas of values that many responses have. */
+import { z } from 'zod';
+
+export const text = z.string();
+export const texts = z.record(text, text);
+export const count = z.int().nonnegative();
+export const anything = z.record(text, z.unknown());

@@ -1,0 +1,31 @@
+/** Schemas and descriptions of the routes in `check-values.ts`. */
+import { z } from 'zod';
+import { text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const values = z.object({
+  Name: text.describe("'' for the time that a run took."),
+  Unit: text,
+  Warning: text,
+  Critical: text,
+  Periods: z.array(
+    z.object({
+      StepSeconds: z.number(),
+      Points: z
+        .array(z.tuple([z.number(), z.number(), z.number(), z.number()]))
+        .describe('Start in Unix seconds; the lowest, the mean and the highest value.'),
+    }),
+  ),
+});
+export type ApiValue = JsonOf<typeof values>;
+
+const checkValues = z.object({ Node: text, Check: text, Values: z.array(values) });
+export type CheckValues = JsonOf<typeof checkValues>;
+
+export const operations = {
+  'GET /v1/health/values/{node}': {
+    summary: 'What a check has measured within the last day.',
+    query: { check: 'Id of the check.' },
+    answer: checkValues,
+  },
+} satisfies Operations;

@@ -1,0 +1,39 @@
+/** Schemas and descriptions of the routes in `cluster-status.ts`. */
+import { z } from 'zod';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const server = z.object({
+  Name: text,
+  Address: text,
+  State: text,
+  Since: text,
+  Page: text.describe("Address of its web page; '' if it accepts no connections from other hosts."),
+});
+export type ServerState = JsonOf<typeof server>;
+
+const clusterStatus = z.object({
+  Time: text,
+  Agent: text,
+  Datacenter: text,
+  Version: text,
+  Error: text.describe("Why no server responds, or ''."),
+  ConnectedTo: text.describe(
+    "Name of the server that answers the agent; '' on a server, or if none responds.",
+  ),
+  Leader: text.describe("'' while nothing can be written."),
+  Term: count,
+  LastOffset: count,
+  Log: text,
+  Servers: z
+    .array(server)
+    .describe('The voters; without a response of a server, all servers that gossip knows.'),
+});
+export type ClusterStatus = JsonOf<typeof clusterStatus>;
+
+export const operations = {
+  'GET /v1/status/cluster': {
+    summary: 'Whether the servers can write, as the agent sees it. Also responds without servers.',
+    answer: clusterStatus,
+  },
+} satisfies Operations;

@@ -1,0 +1,30 @@
+/** Schemas and descriptions of the routes in `gossip-status.ts`. */
+import { z } from 'zod';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const gossipStatus = z.object({
+  Agent: text,
+  Counts: z.record(text, count).describe('By state.'),
+  HealthScore: count.describe('Of the agent itself; 0 is healthy.'),
+  Members: z.array(
+    z.object({
+      Name: text,
+      State: text,
+      Since: text,
+      RttMs: z
+        .number()
+        .nullable()
+        .describe('Estimated round-trip time in milliseconds; null before the first probe.'),
+    }),
+  ),
+});
+export type GossipStatus = JsonOf<typeof gossipStatus>;
+
+export const operations = {
+  'GET /v1/status/gossip': {
+    summary:
+      'The members as the agent sees them: first those that do not respond, then the slowest. At most 200.',
+    answer: gossipStatus,
+  },
+} satisfies Operations;
