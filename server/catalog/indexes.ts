@@ -7,11 +7,6 @@
 /** Removed topics that keep their own index. Older ones share one, which is at least as high. */
 const removedMax = 10_000;
 
-export interface SavedIndexes {
-  readonly floor: number;
-  readonly topics: ReadonlyArray<readonly [topic: string, index: number, exists: boolean]>;
-}
-
 export class Indexes {
   readonly #indexes = new Map<string, number>();
   /** Oldest first. */
@@ -67,21 +62,9 @@ export class Indexes {
     return changed;
   }
 
-  /** For a snapshot. Servers that applied the same entries return the same list. */
-  save(): SavedIndexes {
-    const topics = Array.from(
-      this.#indexes,
-      ([topic, index]) => [topic, index, !this.#removed.has(topic)] as const,
-    );
-    return { floor: this.#floor, topics };
-  }
-
-  restore({ floor, topics }: SavedIndexes): void {
-    this.changeAll(floor);
-    for (const [topic, index, exists] of topics) {
-      this.#indexes.set(topic, index);
-      if (!exists) this.#removed.add(topic);
-    }
+  /** For a snapshot, as arguments of `change`. Servers that applied the same entries return the same list. */
+  save(): Array<[topic: string, index: number, exists: boolean]> {
+    return Array.from(this.#indexes, ([topic, index]) => [topic, index, !this.#removed.has(topic)]);
   }
 }
 

@@ -42,8 +42,9 @@ const commands = new Map(
   ),
 );
 
+/** 1 for an unknown kind, which `decodeCommand` rejects. */
 export function levelOf(kind: CommandKind): number {
-  return commands.get(kind)!.definition.level;
+  return commands.get(kind)?.definition.level ?? 1;
 }
 
 /** Returns the fields of the result that the command determines itself. */

@@ -40,8 +40,13 @@ export const aclTable = defineTable({
     },
   },
   /** A snapshot from before the first token changes nothing: it would lock out everybody. */
-  restore({ state, index }, { acl }) {
-    if (acl.index !== 1) Object.assign(state.acl, { ...acl, index });
+  restore({ state, index }, { acl }, { shiftMs }) {
+    if (acl.index === 1) return;
+    for (const token of acl.tokens.values()) {
+      if (token.expiresElapsedMs === undefined) continue;
+      putToken(acl, { ...token, expiresElapsedMs: token.expiresElapsedMs + shiftMs });
+    }
+    Object.assign(state.acl, { ...acl, index });
   },
   commands: {
     'acl.token.put': { level: 1, version: 1, apply: applyTokenPut },

@@ -41,8 +41,8 @@ export const catalogTable = defineTable({
       isRestored: false,
     },
     index: {
-      schema: z.tuple([z.string(), count, z.boolean()]).readonly(),
-      save: ({ catalog }) => catalog.indexes.save().topics,
+      schema: z.tuple([z.string(), count, z.boolean()]),
+      save: ({ catalog }) => catalog.indexes.save(),
       load: ({ catalog }, row) => catalog.indexes.change(...row),
       isRestored: false,
     },

@@ -45,6 +45,15 @@ test('a retried write is applied once and gets the first result', () => {
   expect(harness.commit(register, idempotencyKey).index).toBe(4);
 });
 
+test('another kind of write with a used idempotency key is rejected, not reported as done', () => {
+  const harness = new FsmHarness();
+  const key = { client: 'deploy', key: '42' };
+  const first = harness.commit(register, key);
+  const body = { kind: 'catalog.deregister', v: 1, node: 'db', serviceId: '', checkId: '' } as const;
+  expect(harness.commit(body, key).error?.message).toContain('was used for catalog.register');
+  expect(harness.commit(register, key)).toEqual(first);
+});
+
 test('an unknown command is rejected with advice to upgrade and changes nothing', () => {
   const harness = new FsmHarness();
   const newer = { timeMs: startMs, elapsedMs: 0, idempotencyKey: null, body: { kind: 'node.alive', v: 2 } };

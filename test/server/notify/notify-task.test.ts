@@ -12,7 +12,6 @@ async function start(settings: NotifySettings, servers = 1, seed = 'notify') {
   const receivers = new TestReceivers(settings);
   cluster.notify = () => receivers;
   await cluster.grow(servers);
-  // Until all servers have agreed on the command level.
   await cluster.settle(3_000);
   const set = async (
     node: string,

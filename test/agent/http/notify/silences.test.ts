@@ -11,7 +11,7 @@ test('a silence is stored, says what it applies to, and can be removed', async (
   await expect
     .poll(async () => (await harness.request('GET', '/v1/health/node/web-1')).text, { timeout: 60_000 })
     .toContain('lamp');
-  // The servers agree on the command level after the first election.
+  // Until there is a leader.
   await expect.poll(async () => (await add()).status, { timeout: 60_000 }).toBe(200);
   const added = (await add()).json<{ ID: string }>();
   expect(added).toMatchObject({ ...silence, For: '2h0m0s', Nodes: 0, Checks: 1, Cron: '', Next: '' });

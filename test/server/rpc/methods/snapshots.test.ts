@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/codec.ts';
 import type { CatalogCommand } from '../../../../proto/schema/command.ts';
-import type { CommandBody } from '../../../../server/fsm/command.ts';
 import { StateBuilder } from '../../../../server/fsm/snapshot.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
+import { operatorSettings } from '../../fsm/operator-settings.ts';
 import { saveSnapshot } from '../../snapshots.ts';
 
 function external(name: string): CatalogCommand {
@@ -19,56 +19,6 @@ async function write(cluster: TestCluster, at: TestServer, body: CatalogCommand)
 function savedAt(cluster: TestCluster, server: TestServer, stale = false): Promise<Uint8Array[]> {
   return until(cluster, saveSnapshot(server.rpc, stale));
 }
-
-/** Further kinds of records. */
-const operatorSettings: readonly CommandBody[] = [
-  {
-    kind: 'autopilot.configure',
-    v: 1,
-    ifIndex: null,
-    config: {
-      cleanupDeadServers: true,
-      lastContactThresholdMs: 300,
-      maxTrailingLogs: 250,
-      minQuorum: 0,
-      serverStabilizationTimeMs: 10_000,
-    },
-  },
-  {
-    kind: 'silence.put',
-    v: 1,
-    silence: {
-      id: 'a',
-      by: 'ann',
-      reason: 'test',
-      match: { node: 'x', service: '', check: '', tag: '', labels: {} },
-      startMs: null,
-      durationMs: 1_000,
-      recurring: null,
-    },
-  },
-  { kind: 'notify.acknowledge', v: 1, incident: '1a2b3c4d-7', node: '', check: '', by: 'ann' },
-  {
-    kind: 'acl.policy.put',
-    v: 1,
-    create: true,
-    policy: {
-      ...{ id: '00000000-0000-4000-8000-000000000001', name: 'web', description: '', datacenters: [] },
-      rules: 'operator = "read"',
-      parsedRules: [{ resource: 'operator', name: '', isPrefix: true, access: 'read' }],
-    },
-  },
-  {
-    kind: 'acl.token.put',
-    v: 1,
-    create: true,
-    token: {
-      ...{ accessorId: '00000000-0000-4000-8000-000000000002', secretHash: 'a'.repeat(64), description: '' },
-      ...{ serviceIdentities: [], nodeIdentities: [], local: false, expiresInMs: null },
-      policies: [{ id: '', name: 'web' }],
-    },
-  },
-];
 
 test('any server saves the state of the leader, or its own with stale', async () => {
   const cluster = new TestCluster('save');

@@ -1,0 +1,198 @@
+/** What must hold for every table. A new table needs a command in `filled`. */
+import { isDeepStrictEqual } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { encode } from '../../../../proto/codec.ts';
+import { commandLevels } from '../../../../proto/version.ts';
+import { isRestored, recordsIn } from '../../../../server/fsm/restore-snapshot.ts';
+import {
+  encodeState,
+  recordKinds,
+  StateBuilder,
+  stateOf,
+  viewState,
+} from '../../../../server/fsm/snapshot.ts';
+import { emptyState, type State, type TableName, tableIndex, tables } from '../../../../server/fsm/state.ts';
+import { checkOf, FsmHarness, put, serviceOf } from '../../fsm-harness.ts';
+import { operatorSettings } from '../operator-settings.ts';
+
+/** Has records of every kind. */
+function filled(): FsmHarness {
+  const harness = new FsmHarness();
+  restore(harness, harness.fsm.state);
+  const service = { kind: 'service.put', revision: 1, observedAtMs: 0, service: serviceOf('shop') } as const;
+  harness.journal('web-1', [service, put(2, checkOf('http'))]);
+  harness.failed('web-1');
+  for (const body of operatorSettings) harness.commit(body);
+  harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 1 }, { client: 'c', key: 'k' });
+  harness.commit({ kind: 'leader.elected', v: 1, node: 's1', nodeId: 'id-s1', term: 1 });
+  harness.commit({ kind: 'server.ban', v: 1, id: 'id-s2', banned: true });
+  harness.commit({
+    kind: 'outage.begin',
+    v: 1,
+    scope: 'tag a',
+    members: [],
+    failing: 5,
+    total: 9,
+    withinMs: 1,
+  });
+  harness.commit({ kind: 'notify.linkKey', v: 1, key: 'key' });
+  const incident = {
+    id: '1',
+    receiver: 'ops',
+    lane: 'a',
+    kind: 'single',
+    hasEnded: false,
+    number: 1,
+    notifiedMs: 0,
+    members: [],
+  };
+  harness.commit({ kind: 'notify.save', v: 1, put: [['incident/ops/1', incident]], remove: [] });
+  harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });
+  harness.commit({ kind: 'restore.piece', v: 1, id: 'next', number: 1, records: bytesOf(emptyState('log')) });
+  return harness;
+}
+
+const bytesOf = (state: State) => encode(viewState(state).records);
+const kindsOf = (state: State) => [...new Set(viewState(state).records.map(([kind]) => kind))];
+
+function restore(harness: FsmHarness, saved: State): void {
+  const records = encode(recordsIn(1, bytesOf(saved), 1));
+  harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
+  harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
+  expect(harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 }).error).toBeNull();
+}
+
+function changedTables({ fsm: { state } }: FsmHarness): TableName[] {
+  return tables.map(({ name }) => name).filter((name) => tableIndex(state, name) === state.index);
+}
+
+test('no two tables share a name, a field, a record kind or a command kind', () => {
+  const lists = [
+    tables.map(({ name }) => name),
+    tables.flatMap((table) => Object.keys(table.empty())),
+    ['head', ...tables.flatMap(({ records }) => Object.keys(records))],
+    tables.flatMap(({ commands }) => Object.keys(commands)),
+  ];
+  for (const names of lists) expect(names).toEqual([...new Set(names)]);
+});
+
+test('the supported command level is that of the newest command', () => {
+  const levels = tables.flatMap(({ commands }) => Object.values(commands).map(({ level }) => level));
+  expect(Math.max(...levels)).toBe(commandLevels.supported);
+});
+
+test('empty tables write no records, which an older server could not read', () => {
+  expect(kindsOf(emptyState('log'))).toEqual(['head', 'indexFloor']);
+});
+
+test('every field of every table is saved and loaded', () => {
+  const { state } = filled().fsm;
+  expect(kindsOf(state)).toEqual(['head', ...recordKinds.keys()]);
+  const stillEmpty = tables
+    .flatMap((table) => Object.entries(table.empty()))
+    .filter(([field, empty]) => isDeepStrictEqual(state[field as keyof State], empty));
+  // Private fields of classes cannot be compared; the bytes below cover them.
+  expect(stillEmpty.map(([field]) => field)).toEqual(['catalog', 'idempotencyKeys']);
+  const builder = new StateBuilder();
+  for (const piece of encodeState(viewState(state))) builder.addPiece(piece);
+  expect(builder.finish()).toEqual(state);
+  expect(bytesOf(builder.finish())).toEqual(bytesOf(state));
+});
+
+test('a restore brings back the rows of every table that is restored, and raises all indexes', () => {
+  const { state } = filled().fsm;
+  const harness = new FsmHarness();
+  restore(harness, state);
+  const changedByRestore = new Set(['index', 'createIndex', 'modifyIndex', 'journalId', 'revision']);
+  const rowsOf = (of: State) =>
+    JSON.stringify(
+      viewState(of).records.slice(1).filter(isRestored),
+      (key, value) => (changedByRestore.has(key) ? undefined : value),
+      1,
+    );
+  expect(rowsOf(harness.fsm.state)).toBe(rowsOf(state));
+  const omitted = kindsOf(state).filter((kind) => !kindsOf(harness.fsm.state).includes(kind));
+  expect(omitted).toEqual(['index', 'electedTerm', 'banned', 'outage', 'restoring', 'staged']);
+  expect(changedTables(harness)).toHaveLength(tables.length);
+});
+
+/** A new cluster that has restored the snapshot of an older one. */
+function moved(): { before: State; after: State } {
+  const before = filled().fsm.state;
+  before.events.logId = 'another log';
+  const harness = new FsmHarness();
+  restore(harness, before);
+  return { before, after: harness.fsm.state };
+}
+
+test('a snapshot with rows that are older than its cluster can be restored', () => {
+  const { after } = moved();
+  expect(after.nodeExits.get('web-1')!.elapsedMs).toBeLessThan(0);
+  restore(new FsmHarness(), after);
+});
+
+test('a token has the same time left in the cluster that restores it', () => {
+  const { before, after } = moved();
+  const leftMs = ({ acl, elapsedMs }: State) =>
+    [...acl.tokens.values()].at(-1)!.expiresElapsedMs! - elapsedMs;
+  expect(leftMs(before)).toBeGreaterThan(0);
+  expect(leftMs(after)).toBe(leftMs(before));
+});
+
+test.each([
+  [{ format: 1, level: 3 }, /format 1.*early development version/],
+  [{ format: 3 }, /format 3.*Upgrade this server/],
+  [{ level: 99 }, /needs command level 99.*upgrade/],
+])('a snapshot with %j is not loaded and does not enter the Raft log', (fields, message) => {
+  const [, head] = viewState(emptyState('log')).records[0]!;
+  const records = [['head', { ...(head as object), ...fields }]] as const;
+  expect(() => stateOf(records)).toThrow(message);
+  expect(() => recordsIn(1, encode(records), 1)).toThrow(message);
+});
+
+test('a restore cannot omit the header with an empty first piece', () => {
+  expect(() => recordsIn(1, encode([]), 1)).toThrow('expected a list of records');
+});
+
+test('records of an unknown table are not dropped', () => {
+  const { records } = viewState(emptyState('log'));
+  expect(() => stateOf([...records, ['quota', 1]])).toThrow(/unknown kind "quota".*Upgrade/);
+});
+
+test('a snapshot can be taken during the restore of 200,000 records', () => {
+  const { state } = filled().fsm;
+  for (let i = 0; i < 200_000; i++) state.pendingRestore!.records.push(['cursor', ['pager', i]]);
+  expect(viewState(state).records.length).toBeGreaterThan(200_000);
+});
+
+test('a command raises the indexes of the tables that it changes', () => {
+  const harness = filled();
+  harness.commit({ kind: 'silence.remove', v: 1, id: 'a' });
+  expect(changedTables(harness)).toEqual(['silences']);
+  harness.commit({ kind: 'silence.remove', v: 1, id: 'a' });
+  expect(changedTables(harness)).toEqual([]);
+  harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 999 });
+  expect(changedTables(harness)).toEqual([]);
+  harness.alive('web-2');
+  expect(changedTables(harness)).toEqual(['catalog']);
+  harness.failed('web-2');
+  expect(changedTables(harness)).toEqual(['catalog', 'nodeExits']);
+  harness.commit({ kind: 'node.reap', v: 1, node: 'web-2', life: 1 });
+  expect(changedTables(harness)).toEqual(['catalog', 'nodeExits']);
+  expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1']);
+});
+
+test('an event that a table emits in reaction reaches earlier tables, within the same command', () => {
+  const harness = filled();
+  const last = tables.at(-1)!;
+  const original = last.onEvent;
+  onTestFinished(() => void Object.assign(last, { onEvent: original }));
+  const onEvent: typeof original = (change, { Kind }) => {
+    if (Kind === 'node.joined') change.emit({ Kind: 'node.reaped', Node: 'web-1' });
+    return false;
+  };
+  Object.assign(last, { onEvent });
+  const { offset } = harness.alive('web-2');
+  expect(harness.events.at(-1)).toMatchObject({ Kind: 'node.reaped', Offset: offset });
+  expect(harness.fsm.state.nodeExits.size).toBe(0);
+});
