@@ -20,6 +20,7 @@ const tickMs = 10_000;
 const graceMs = 30_000;
 /** Calls that must time out. A single one may do so because this server was paused. */
 const stallCalls = 2;
+const serverTimeoutMs = 1_500;
 
 export class AgentWatch {
   readonly #leader: LeaderContext;
@@ -70,9 +71,10 @@ export class AgentWatch {
 
   async #verifyStall(node: string, signal: AbortSignal): Promise<void> {
     const { gossip } = this.#leader;
-    if (this.#verifying.has(node) || this.#aliveRow(gossip.member(node)) === undefined) return;
+    const suspected = this.#aliveRow(gossip.member(node));
+    if (suspected === undefined || this.#verifying.has(node)) return;
     this.#verifying.add(node);
-    const isStalled = await this.#callsTimeOut(node);
+    const isStalled = await this.#isStalled(suspected);
     this.#verifying.delete(node);
     const row = this.#aliveRow(gossip.member(node));
     if (!isStalled || row === undefined || signal.aborted) return;
@@ -80,16 +82,17 @@ export class AgentWatch {
     await this.#write(row, builtInRow(builtInChecks.stalled, 'critical', output), 'does not answer');
   }
 
-  /** False for an agent without a connection: that proves no stall, and `_agent_sync` reports it if it lasts. */
-  async #callsTimeOut(node: string): Promise<boolean> {
+  /**
+   * False for an agent without a connection, and while a server that may have its connection does not answer either. Neither proves a
+   * stall, and `_agent_sync` reports the agent if it lasts.
+   */
+  async #isStalled(node: NodeRow): Promise<boolean> {
+    const { id: ownId, state, rpc, pingAgent } = this.#leader;
+    const servers = [...state().servers.keys()].filter((id) => id !== ownId && id !== node.id);
     for (let call = 0; call < stallCalls; call++) {
-      try {
-        await this.#leader.pingAgent(node);
-        return false;
-      } catch (error) {
-        if (!isExpected(error)) throw error;
-        if (error.code !== 'TIMEOUT') return false;
-      }
+      const serverPings = servers.map((id) => rpc(id).call('status', {}, { timeoutMs: serverTimeoutMs }));
+      const [ofAgent, ...ofServers] = await Promise.all([pingAgent(node.name), ...serverPings].map(timesOut));
+      if (!ofAgent || ofServers.includes(true)) return false;
     }
     return true;
   }
@@ -114,5 +117,15 @@ export class AgentWatch {
       if (!isExpected(error)) throw error;
       logger.debug(`cannot add the check ${check.id} to ${name}: ${messageOf(error)}`);
     }
+  }
+}
+
+async function timesOut(call: Promise<unknown>): Promise<boolean> {
+  try {
+    await call;
+    return false;
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return error.code === 'TIMEOUT';
   }
 }

@@ -46,3 +46,15 @@ test('followers and client agents that do not answer get one critical check, unt
     ]);
   }
 });
+
+test('a server that does not answer does not make its client agents count as stalled', async () => {
+  const { system, sendHint, events } = await start();
+  for (const follower of system.servers.filter(({ isLeader }) => !isLeader)) {
+    follower.pause();
+    for (const { name, isServer } of system.hosts) if (!isServer) sendHint(name);
+    await system.clock.settleFor(4_200);
+    follower.resume();
+    await system.clock.settleFor(10_000);
+  }
+  expect(events()).toEqual([]);
+});
