@@ -19,6 +19,7 @@ import type { LocalServices } from '../local/local-services.ts';
 import type { AgentLogger } from '../logger.ts';
 import type { PoolStatus } from '../server-client/server-pool.ts';
 import type { SyncStatus } from '../sync/anti-entropy.ts';
+import type { HttpsCertificates } from './https.ts';
 
 export interface AgentFacts {
   readonly node: string;
@@ -37,6 +38,8 @@ export interface HttpContext {
   readonly facts: AgentFacts;
   /** The current configuration: a reload may change it. */
   config(): AgentConfig;
+  /** Another object after each reload; null without an HTTPS listener. */
+  httpsCertificates(): HttpsCertificates | null;
   /** Null: access control is off. */
   readonly acl: Pick<AccessControl, 'accessOf' | 'secretFor'> | null;
   /** The agent's own tokens; null as `acl`. */

@@ -3,13 +3,21 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { accessOf, authorize, forClient, secretOf } from './access/authorize.ts';
 import { deniedReason } from './access/blocked-requests.ts';
+import { otherSiteReason } from './access/browser-check.ts';
 import { readOnlyReason } from './access/read-only.ts';
 import type { ActiveRequests } from './active-requests.ts';
 import { readBody } from './body.ts';
 import { watchBody } from './body-timeout.ts';
 import { ConnectionBurst } from './connection-burst.ts';
 import { openApiRoutes } from './openapi/routes.ts';
-import { ApiRequest, decodePath, noBody, parseTarget, type RequestParts } from './request.ts';
+import {
+  ApiRequest,
+  decodePath,
+  noBody,
+  parseTarget,
+  type RequestParts,
+  type RequestTarget,
+} from './request.ts';
 import { type ApiResponse, empty, type Headers, sendResponse, text } from './response.ts';
 import { type Route, type RouteContext, Router } from './route.ts';
 import { allRoutes } from './routes.ts';
@@ -30,6 +38,7 @@ export class RequestHandler {
   readonly #router: Router;
   readonly #headers: Headers;
   readonly #readOnly: boolean;
+  readonly #isPublic: boolean;
 
   constructor(
     context: RouteContext,
@@ -40,6 +49,7 @@ export class RequestHandler {
     this.#context = context;
     this.#active = active;
     this.#readOnly = readOnly;
+    this.#isPublic = statusPage;
     const { acl, responseHeaders } = context.config();
     this.#headers = {
       ...(statusPage ? {} : { 'X-Consul-Default-ACL-Policy': acl?.defaultPolicy ?? 'allow' }),
@@ -65,15 +75,17 @@ export class RequestHandler {
   }
 
   async #run(
-    { rawPath, search, query }: ReturnType<typeof parseTarget>,
+    target: RequestTarget,
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<ApiResponse<unknown>> {
+    const { rawPath, search, query } = target;
     const path = decodePath(rawPath);
     const { method = '' } = request;
     const { methods, param = '' } = this.#router.find(path) ?? {};
     const route = methods?.get(method);
     const denied =
+      (this.#isPublic ? null : otherSiteReason(request, target, this.#context, route)) ??
       deniedReason(request, path, this.#context.config()) ??
       (this.#readOnly ? readOnlyReason(method, path, query, route) : null);
     if (denied !== null) return text(403, denied);

@@ -15,13 +15,23 @@ export const waitMsDefault = 300_000;
 
 const noQuery = new URLSearchParams();
 
+export interface RequestTarget {
+  /** `host:port` of a whole address; '' for a path. */
+  readonly authority: string;
+  readonly rawPath: string;
+  /** With its `?`, or ''. */
+  readonly search: string;
+  readonly query: URLSearchParams;
+}
+
 /** Splits the target of a request: a path with a query, or from a proxy a whole address (`http://host/path?query`). */
-export function parseTarget(target: string): { rawPath: string; search: string; query: URLSearchParams } {
-  const url = target.startsWith('/') ? target : target.replace(/^https?:\/\/[^/?]*/i, '');
+export function parseTarget(target: string): RequestTarget {
+  const [origin = '', authority = ''] = /^https?:\/\/([^/?]*)/i.exec(target) ?? [];
+  const url = target.slice(origin.length);
   const at = url.indexOf('?');
-  if (at === -1) return { rawPath: url, search: '', query: noQuery };
+  if (at === -1) return { authority, rawPath: url, search: '', query: noQuery };
   const search = url.slice(at);
-  return { rawPath: url.slice(0, at), search, query: new URLSearchParams(search) };
+  return { authority, rawPath: url.slice(0, at), search, query: new URLSearchParams(search) };
 }
 
 export function decodePath(rawPath: string): string {

@@ -40,7 +40,7 @@ export const rootRoutes = defineRoutes(schemas, {
   'GET /ui': { access: 'anyone', handler: () => page('index.html') },
   // The page reads the rest of the address itself.
   'GET /ui/{any}': { access: 'anyone', handler: () => page('index.html') },
-  'GET /ui/assets/{file}': { access: 'anyone', handler: asset },
+  'GET /ui/assets/{file}': { access: 'anyone', anyHost: true, handler: asset },
 });
 
 export async function page(file: 'index.html' | 'status.html'): Promise<ApiResponse> {

@@ -38,6 +38,10 @@ export interface Route<Body = unknown> {
   readonly handler: Handler<Body>;
   /** The handler reads the body itself (`ApiRequest.stream`), of any size. */
   readonly streams?: boolean;
+  /** The handler verifies a signature, which other sites cannot make, so the origin of the request is not checked. */
+  readonly signed?: boolean;
+  /** Part of the public status page: served under every host name. */
+  readonly anyHost?: boolean;
 }
 
 type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';

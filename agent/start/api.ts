@@ -109,6 +109,7 @@ function httpContext(
     reload: agent.reload,
     leave: agent.leave,
     stop: () => onEnd(null),
+    httpsCertificates: host.httpsCertificates,
     followLog: logger.follow,
   };
 }

@@ -5,6 +5,7 @@ rule_files: [rules.yaml]
 scrape_configs:
   - job_name: rollcall
     # Agents accept connections from other hosts only with `client_addr` or `addresses.http`.
+    # A target is an IP address, the name of the node, or a name in its `http_config.allowed_hosts`.
     static_configs:
       - targets: [server-1:8500, server-2:8500, server-3:8500]
   # All other members: the catalog is also a service discovery in Consul's format.

@@ -50,7 +50,7 @@ function request(): string {
     Check: { CheckID: check, Name: check, Status: 'passing', Output: `${serial} ${output}`.slice(0, 256) },
   });
   serial += 1;
-  return `PUT /v1/catalog/register HTTP/1.1\r\nHost: bench\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+  return `PUT /v1/catalog/register HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }
 
 async function slice(leader: FleetAgent, perSecondMax?: number): Promise<LoadResult> {

@@ -60,7 +60,7 @@ function base64(text: string): string {
 
 function put(path: string, method: string, body: unknown): string {
   const text = JSON.stringify(body);
-  return `${method} ${path} HTTP/1.1\r\nHost: bench\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
+  return `${method} ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
 }
 
 async function load(

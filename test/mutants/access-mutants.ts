@@ -52,6 +52,23 @@ const checks: readonly Mutant[] = [
 ];
 
 /** The HTTP API. */
-const routes: readonly Mutant[] = [];
+const routes: readonly Mutant[] = [
+  {
+    name: 'host-ends-like-domain',
+    bug: 'the HTTP API accepts a Host that only ends with the letters of the DNS domain',
+    test: 'test/agent/http/access/browser-check.test.ts',
+    file: 'agent/http/access/browser-check.ts',
+    from: 'dnsDomains.some((domain) => ',
+    to: 'dnsDomains.some((domain) => name.endsWith(domain) || ',
+  },
+  {
+    name: 'route-not-authorized',
+    bug: 'a handler runs without the permission that its route names',
+    test: 'test/agent/http/access/authorize.test.ts',
+    file: 'agent/http/request-handler.ts',
+    from: 'authorize(needed, request, context);',
+    to: '',
+  },
+];
 
 export const accessMutants: readonly Mutant[] = [...callers, ...reads, ...checks, ...routes];

@@ -23,6 +23,12 @@ const network = text((value) => {
   return sound ? '' : `must be a network such as 10.0.0.0/8, not "${value}"`;
 });
 
+const hostPattern = text((value) =>
+  /^(\*|[\w-]+)(\.[\w-]+)*\.?$/.test(value)
+    ? ''
+    : `must be a name such as rollcall.example.com or *.example.com, without scheme and port, not "${value}"`,
+);
+
 export const httpSettings = {
   ...block('http_config', 'HTTP API.', {
     responseHeaders: setting({
@@ -31,6 +37,14 @@ export const httpSettings = {
       schema: responseHeaders,
       convert: (headers) => headers ?? {},
       reload: 'restart',
+    }),
+    allowedHosts: setting({
+      key: 'http_config.allowed_hosts',
+      description:
+        'Further host names under which clients may use the HTTP API without access control, such as that of a reverse proxy. `*.example.com` allows all names in a domain, `*` every name.',
+      schema: z.array(hostPattern),
+      convert: (patterns) => patterns ?? [],
+      reload: 'live',
     }),
     blockedEndpoints: setting({
       key: 'http_config.block_endpoints',

@@ -10,7 +10,7 @@ import {
 import { matchesGlob } from '../../../proto/text/glob.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
-import { setting } from '../setting.ts';
+import { combined, setting } from '../setting.ts';
 import {
   type Path,
   pathInFile,
@@ -25,10 +25,18 @@ export const notifySettings = {
   /** Notifications about problems; null without `notify`, and on agents that are no servers. */
   notify: setting({
     key: 'notify',
-    description: 'Notifications about problems. Only servers use it; it should be the same on all of them.',
+    description:
+      'Notifications about problems. Only servers send them; it should be the same on all of them.',
     schema: notifySchema,
     convert: (_, context) => (clusterSettings.server.read(context) ? resolveNotify(context.tree) : null),
     secret: () => [],
+    reload: 'live',
+  }),
+  /** Host name of `notify.page_url`, or ''. Also on client agents, since links may lead to their HTTP API. */
+  pageHost: combined({
+    key: 'notify.page_url',
+    from: {},
+    convert: (_, { tree }) => URL.parse(settingsOf(tree)?.page_url ?? '')?.hostname ?? '',
     reload: 'live',
   }),
 };
@@ -46,8 +54,10 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
     const found = valueAt(tree, fullPath);
     problems[level](placeOfValue(tree, fullPath), pathInFile(found, fullPath), message, suggestion);
   };
-  if (complete && read(tree, 'server') !== true) {
-    report('warning', [], 'has no effect on this agent: the servers send the notifications');
+  const isForServers = Object.keys(settings).some((key) => key !== 'page_url');
+  if (complete && isForServers && read(tree, 'server') !== true) {
+    const except = settings.page_url === undefined ? '' : ', except for page_url';
+    report('warning', [], `has no effect on this agent${except}: the servers send the notifications`);
   }
   const { receivers = [], routes = [] } = settings;
   const names = receivers.map(({ name }) => name);

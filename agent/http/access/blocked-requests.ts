@@ -1,6 +1,6 @@
 /**
  * Limits for API clients, with Consul's configuration keys and responses: `http_config.block_endpoints`,
- * `http_config.allow_write_http_from` and `limits.http_max_conns_per_client`. Also protects browsers against pages of other sites.
+ * `http_config.allow_write_http_from` and `limits.http_max_conns_per_client`.
  */
 import type { IncomingMessage, Server } from 'node:http';
 import { BlockList, isIPv6, type Socket } from 'node:net';
@@ -18,25 +18,8 @@ export function deniedReason(request: IncomingMessage, path: string, rules: Acce
   if (rules.blockedEndpoints.some((blocked) => path.startsWith(blocked))) {
     return 'Endpoint is blocked by agent configuration';
   }
-  if (request.method === 'POST' && isFromOtherSite(request)) {
-    return 'Requests that change something are not accepted from pages of other sites';
-  }
   if (rules.writeNetworks.length === 0 || readMethods.has(request.method ?? '')) return null;
   return isWithin(rules.writeNetworks, request.socket.remoteAddress) ? null : 'Access is restricted';
-}
-
-/**
- * A page of any site can make the browser of an operator send a `POST`. For `PUT` and `DELETE`, browsers first ask whether the site may do
- * that, and by default no site may. Other clients than browsers send none of these headers.
- */
-function isFromOtherSite({ headers }: IncomingMessage): boolean {
-  const site = headers['sec-fetch-site'];
-  if (site !== undefined) return site !== 'same-origin' && site !== 'none';
-  // Without TLS, browsers send only the origin.
-  const { origin } = headers;
-  if (origin === undefined) return false;
-  const host = origin.replace(/^https?:\/\//, '');
-  return host !== headers.host && host !== headers['x-forwarded-host'];
 }
 
 /** `address` is undefined when the client has disconnected. */

@@ -1,11 +1,9 @@
 /** Schemas and descriptions of the routes in `coordinate.ts`. */
 import { z } from 'zod';
-import { text } from '../openapi/fields.ts';
+import { optionalText, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { blocking } from '../openapi/parameters.ts';
 import { nodeCoordinate } from './row-schemas.ts';
-
-const optionalText = z.string().default('');
 
 export const coordinateUpdate = z.strictObject({
   node: z.string(),

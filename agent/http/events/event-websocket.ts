@@ -6,6 +6,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { accessOf, forClient, secretOf } from '../access/authorize.ts';
 import { deniedReason } from '../access/blocked-requests.ts';
+import { otherSiteReason } from '../access/browser-check.ts';
 import { readOnlyReason } from '../access/read-only.ts';
 import { ApiRequest, decodePath, parseTarget } from '../request.ts';
 import type { RouteContext } from '../route.ts';
@@ -53,13 +54,14 @@ async function serve(
   readOnly: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const { rawPath, query } = parseTarget(request.url ?? '');
+  const target = parseTarget(request.url ?? '');
+  const { rawPath, query } = target;
   if (decodePath(rawPath) !== path) {
     throw new ExpectedError('NOT_FOUND', `no WebSocket at ${rawPath.slice(0, 100)}`);
   }
   const denied =
+    otherSiteReason(request, target, context) ??
     deniedReason(request, path, context.config()) ??
-    crossOriginReason(request) ??
     (readOnly ? readOnlyReason('GET', path, query) : null);
   if (denied !== null) throw new ExpectedError('BAD_REQUEST', denied, { status: 403 });
   const { headers } = request;
@@ -75,12 +77,6 @@ async function serve(
   webSocket.on('error', () => webSocket.terminate());
   webSocket.on('message', () => webSocket.close(1008, 'this WebSocket accepts no messages'));
   await new EventSubscriber(client, new MessageSink(webSocket), start, signal).run();
-}
-
-/** Browsers let every page open a WebSocket to a local agent, and the page could read its events. */
-function crossOriginReason({ headers: { origin, host } }: IncomingMessage): string | null {
-  if (origin === undefined || (URL.canParse(origin) && new URL(origin).host === host)) return null;
-  return 'cross-origin WebSocket refused';
 }
 
 function reject(socket: Duplex, { status, code, message }: ExpectedError): void {

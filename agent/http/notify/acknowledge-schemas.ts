@@ -1,9 +1,7 @@
 /** Schemas and descriptions of the routes in `acknowledge.ts`. */
 import { z } from 'zod';
-import { text } from '../openapi/fields.ts';
+import { optionalText, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
-
-const optionalText = z.string().default('');
 
 export const incidentAck = z.strictObject({
   incident: optionalText,

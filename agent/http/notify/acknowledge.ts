@@ -16,8 +16,8 @@ const schemas = lazyImport(() => import('./acknowledge-schemas.ts'));
 
 export const ackRoutes = defineRoutes(schemas, {
   'GET /v1/notify/ack': { access: 'anyone', handler: showPage },
-  // The signature of the link takes the place of a token.
-  'POST /v1/notify/ack': { access: { inHandler: [] }, handler: acknowledgeByLink },
+  // The signature of the link takes the place of a token. The form sends `Origin: null`, because of its `Referrer-Policy`.
+  'POST /v1/notify/ack': { access: { inHandler: [] }, signed: true, handler: acknowledgeByLink },
   'PUT /v1/notify/ack': { access: 'operator:write', handler: acknowledge },
 });
 

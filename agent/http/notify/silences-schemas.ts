@@ -2,10 +2,8 @@
 import { z } from 'zod';
 import { duration } from '../../../proto/schema/definitions/duration.ts';
 import { silenceMsMax } from '../../../proto/schema/notify/silence.ts';
-import { count, text } from '../openapi/fields.ts';
+import { count, optionalText, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
-
-const optionalText = z.string().default('');
 
 export const silenceBody = z.strictObject({
   node: optionalText,

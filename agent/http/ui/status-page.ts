@@ -13,6 +13,7 @@ const timeoutMs = 3_000;
 
 const html: Route<never> = {
   access: 'anyone',
+  anyHost: true,
   handler: (_request, context) => {
     configOf(context);
     return page('status.html');
@@ -23,7 +24,11 @@ const schemas = () => import('./status-page-schemas.ts');
 
 export const statusPageRoutes = defineRoutes(schemas, {
   'GET /status': html,
-  'GET /v1/status/page': { access: 'anyone', handler: (_request, context) => respond(context) },
+  'GET /v1/status/page': {
+    access: 'anyone',
+    anyHost: true,
+    handler: (_request, context) => respond(context),
+  },
 });
 
 /** All routes of `ports.status_page`. */

@@ -139,7 +139,9 @@ const share = z
 
 export const notifySchema = z
   .strictObject({
-    page_url: httpUrl.describe('Address of the web page, for links in notifications.'),
+    page_url: httpUrl.describe(
+      'Address of the web page, for links in notifications. The HTTP API accepts its host name.',
+    ),
     receivers: z.array(receiverConfig).describe('Destinations of notifications.'),
     routes: z
       .array(route)

@@ -70,7 +70,7 @@ test('a late body gets status 408, on known and unknown paths', async () => {
   const api = await startApi();
   for (const path of ['/v1/agent/check/register', '/v1/snapshot', '/nowhere']) {
     const answer = new Promise<string>((resolve, reject) => {
-      const head = `PUT ${path} HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n{`;
+      const head = `PUT ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n{`;
       const socket = net.connect(api.http.address.port, '127.0.0.1', () => socket.write(head));
       let text = '';
       socket.on('data', (chunk) => {

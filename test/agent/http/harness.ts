@@ -40,6 +40,9 @@ export function member(name: string, fields: Partial<Member> = {}): Member {
 const agentConfig: Partial<AgentConfig> = {
   settingTable,
   nodeName: 'client1',
+  pageHost: '',
+  dnsDomains: ['consul'],
+  allowedHosts: [],
   blockedEndpoints: [],
   writeNetworks: [],
   httpConnectionsPerClientMax: 0,
@@ -114,6 +117,7 @@ export async function startApi(
       startedAtMs: Date.UTC(2026, 10, 22),
     },
     config: () => ({ ...agentConfig, ...config }) as AgentConfig,
+    httpsCertificates: () => listener.https?.certificates() ?? null,
     acl: null,
     agentTokens: null,
     membership: {

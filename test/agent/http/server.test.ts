@@ -22,7 +22,7 @@ function raw(api: TestApi, text: string): Promise<string> {
 test('a malformed request gets an error status and does not disturb others', async () => {
   const api = await startApi();
   expect(await raw(api, '\x16\x03\x01 garbage\r\n\r\n')).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/);
-  const header = `GET /v1/status/leader HTTP/1.1\r\nHost: x\r\nX-Long: ${'x'.repeat(20_000)}\r\n\r\n`;
+  const header = `GET /v1/status/leader HTTP/1.1\r\nHost: localhost\r\nX-Long: ${'x'.repeat(20_000)}\r\n\r\n`;
   expect(await raw(api, header)).toMatch(/^HTTP\/1\.1 431 /);
   expect((await api.request('/v1/status/leader')).status).toBe(200);
 });
@@ -91,10 +91,9 @@ test('a path with double slashes is redirected, a wrong escape is rejected', asy
   const response = await api.request('/v1//catalog//nodes?stale');
   expect([response.status, response.header('location')]).toEqual([301, '/v1/catalog/nodes?stale']);
   expect(
-    (await raw(api, 'GET /v1/agent/service/%zz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n')).slice(
-      0,
-      12,
-    ),
+    (
+      await raw(api, 'GET /v1/agent/service/%zz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n')
+    ).slice(0, 12),
   ).toBe('HTTP/1.1 400');
 });
 

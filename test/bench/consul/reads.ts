@@ -34,7 +34,7 @@ function register(leader: Agent, number: number, output: string): Promise<void> 
 }
 
 function get(target: string): string {
-  return `GET ${target} HTTP/1.1\r\nHost: bench\r\n\r\n`;
+  return `GET ${target} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
 }
 
 /** Milliseconds from a change until the last blocking query has responded. */

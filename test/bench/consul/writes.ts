@@ -15,7 +15,7 @@ function request(serial: number): string {
     Service: { ID: 'web', Service: 'web', Port: 8_080 },
     Check: { CheckID: 'web', Name: 'HTTP', ServiceID: 'web', Status: 'passing', Output: `run ${serial}` },
   });
-  return `PUT /v1/catalog/register HTTP/1.1\r\nHost: bench\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+  return `PUT /v1/catalog/register HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }
 
 await withClusters(async (clusters) => {

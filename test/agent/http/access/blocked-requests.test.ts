@@ -25,7 +25,7 @@ test('http_config.block_endpoints rejects every path with the prefix, also an en
     const { status, text } = await api.request(path, { method });
     expect([status, text]).toEqual([403, 'Endpoint is blocked by agent configuration']);
   }
-  const absolute = 'GET http://a/v1/agent/members HTTP/1.1\r\nHost: a\r\n\r\n';
+  const absolute = 'GET http://localhost/v1/agent/members HTTP/1.1\r\nHost: localhost\r\n\r\n';
   expect(await raw(api.http.address.port, absolute)).toBe('HTTP/1.1 403 Forbidden');
   expect((await api.request('/v1/agent/self')).status).toBe(200);
 
@@ -50,22 +50,9 @@ test('limits.http_max_conns_per_client rejects further connections with status 4
   const { port } = api.http.address;
   const blocked = [connect(port, '127.0.0.1'), connect(port, '127.0.0.1')];
   await Promise.all(blocked.map((socket) => once(socket, 'connect')));
-  const request = 'GET /v1/status/leader HTTP/1.1\r\nHost: a\r\n\r\n';
+  const request = 'GET /v1/status/leader HTTP/1.1\r\nHost: localhost\r\n\r\n';
   expect(await raw(port, '')).toBe('HTTP/1.1 429 Too Many Requests');
   blocked[0]!.destroy();
   await expect.poll(() => raw(port, request)).toBe('HTTP/1.1 200 OK');
   blocked[1]!.destroy();
-});
-
-test.each([
-  ['a page of another site', { 'Sec-Fetch-Site': 'cross-site' }, 403],
-  ['a page of another site without TLS', { Origin: 'http://evil.example' }, 403],
-  ['a page without a site', { Origin: 'null' }, 403],
-  ['the own page', { 'Sec-Fetch-Site': 'same-origin', Origin: 'https://behind-a-proxy.example' }, 500],
-  ['a client that is not a browser', {}, 500],
-])('a POST from %s', async (_, headers: Record<string, string>, status) => {
-  const api = await startApi();
-  const body = JSON.stringify({ Key: 'x' });
-  // Status 500 is the response to an invalid key.
-  expect((await api.request('/v1/operator/keyring', { method: 'POST', headers, body })).status).toBe(status);
 });

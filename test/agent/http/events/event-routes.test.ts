@@ -194,7 +194,7 @@ test('a subscriber that never reads does not delay others, nor fill the memory',
   const socket = net.connect(api.http.address.port, '127.0.0.1');
   await new Promise((resolve) => socket.once('connect', resolve));
   socket.pause();
-  socket.write('GET /v1/events/stream?after=0 HTTP/1.1\r\nHost: x\r\n\r\n');
+  socket.write('GET /v1/events/stream?after=0 HTTP/1.1\r\nHost: localhost\r\n\r\n');
   const output = 'x'.repeat(4_000);
   const read = { taken: 0 };
   const stream = api.server.stream;

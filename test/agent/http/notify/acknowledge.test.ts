@@ -18,6 +18,9 @@ test('a failing check can be acknowledged, by link only with a valid signature',
   expect([page.status, page.text]).toEqual([200, expect.stringContaining('<form method="post">')]);
   const posted = await harness.request('POST', link);
   expect([posted.status, posted.text]).toEqual([403, 'This link is not valid.']);
+  // What a browser sends for the button at http://NAME:8500: only the signature decides.
+  const clicked = await harness.request('POST', link, undefined, { Origin: 'null' });
+  expect(clicked.text).toBe('This link is not valid.');
   expect((await harness.request('GET', '/v1/notify/ack')).status).toBe(400);
   const injected = await harness.request('GET', '/v1/notify/ack?incident=%3Cb%3E');
   expect(injected.text).not.toContain('<b>');
