@@ -7,7 +7,7 @@ import type { Mutant } from './mutant.ts';
 export async function failedTest(root: string, { name }: Mutant, file: string): Promise<string | null> {
   const { stdout, stderr } = await execa(
     'vitest',
-    ['run', '--config=test/mutants/vitest.config.ts', '--reporter=json', '--bail=1', '--silent', file],
+    ['run', '--config=test/mutants/vitest.config.ts', '--reporter=json', '--bail=1', '--silent=true', file],
     { cwd: root, env: { ROLLCALL_MUTANT: name }, preferLocal: true, reject: false },
   );
   const files = stdout === '' ? [] : (JSON.parse(stdout) as JsonTestResults).testResults;
