@@ -3,8 +3,15 @@ import { expect, test } from 'vitest';
 import { stalledEvent } from '../../../agent/gossip-runtime/main-thread-watchdog.ts';
 import { WholeSystem } from '../../sim/system/cluster.ts';
 
+const root = '5b1f0c52-8f0e-4d55-9c3a-0f6a1d2e7b44';
+/** The leader has no token for its calls, which must work with default deny. */
+const settings = {
+  acl: { defaultPolicy: 'deny', downPolicy: 'extend-cache', tokenTtlMs: 30_000, keepsTokens: false },
+  aclTokens: { initialManagement: root, agent: root, default: '', dns: '', agentRecovery: '' },
+} as const;
+
 async function start() {
-  const system = await WholeSystem.create({ seed: 'stall', servers: 3, agents: 3 });
+  const system = await WholeSystem.create({ seed: 'stall', servers: 3, agents: 3, settings });
   system.start();
   await system.clock.settleFor(20_000);
   const sendHint = (Node: string) => {

@@ -22,6 +22,8 @@ export interface WholeSystemOptions {
   readonly seed: number | string;
   readonly servers: number;
   readonly agents: number;
+  /** Replaces settings on all hosts. */
+  readonly settings?: Partial<AgentConfig>;
 }
 
 interface Configs {
@@ -69,14 +71,15 @@ export class WholeSystem {
     );
   }
 
-  static async create({ seed, servers, agents }: WholeSystemOptions): Promise<WholeSystem> {
+  static async create({ seed, servers, agents, settings }: WholeSystemOptions): Promise<WholeSystem> {
     const join = Array.from({ length: servers }, (_, n) => siteOf(n + 1));
     const system = new WholeSystem(seed, {
       server: {
         ...(await configOf({ server: true, bootstrapExpect: servers, join })),
         notify: notifyConfigOf(notifySettings),
+        ...settings,
       },
-      agent: await configOf({ join }),
+      agent: { ...(await configOf({ join })), ...settings },
     });
     for (let n = 1; n <= servers; n++) system.addHost(`s${n}`, true);
     for (let n = 1; n <= agents; n++) system.addHost(`a${n}`, false);
