@@ -33,6 +33,7 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^agent\/(config|sync)\//, /^(agent\/(?!cli\/|local\/)|checks\/|proto\/)/],
   [/^agent\/cli\//, /./],
   [/^agent\/ui\//, /^(agent\/(ui|client)|proto)\/|^agent\/http\/.*-schemas\.ts$/],
+  [/^agent\/(dns|reads|watches)\//, /^(agent\/(?!cli\/|http\/)|checks\/|proto\/)/],
   [/^agent\//, /^(agent\/(?!cli\/)|checks\/|proto\/)/],
 ];
 

@@ -2,6 +2,8 @@
  * Finds out what a token may do. The servers have the tokens; their answers are used for `acl.token_ttl`, and longer while no server
  * can be reached, if `acl.down_policy` says so.
  */
+
+import { LRUCache } from 'lru-cache';
 import { Access, fullAccess } from '../../proto/acl/access.ts';
 import { Authorizer } from '../../proto/acl/authorizer.ts';
 import { hashSecret } from '../../proto/acl/secret.ts';
@@ -35,8 +37,8 @@ export interface AccessControlPorts {
 
 export class AccessControl {
   readonly #ports: AccessControlPorts;
-  /** By the hash of the secret, the least recently used first. */
-  readonly #known = new Map<string, Known>();
+  /** By the hash of the secret; `max` would allocate memory for all of them at once. */
+  readonly #known = new LRUCache<string, Known>({ maxSize: knownMax, sizeCalculation: () => 1 });
   readonly #asked = new Map<string, Promise<Access>>();
 
   constructor(ports: AccessControlPorts) {
@@ -55,8 +57,6 @@ export class AccessControl {
     if (agentRecovery !== '' && key === hashSecret(agentRecovery)) return this.#recoveryAccess();
     const known = this.#known.get(key);
     if (known !== undefined && !isServer && known.endMs > clock.nowMs() && known.expiresMs > clock.wallMs()) {
-      this.#known.delete(key);
-      this.#known.set(key, known);
       return known.access;
     }
     let asked = this.#asked.get(key);
@@ -77,11 +77,8 @@ export class AccessControl {
     try {
       const found = await rpc.call('acl.resolve', { secret });
       const access = this.#compile(found, known?.access);
-      this.#known.delete(key);
       const expiresMs = found.expiresMs ?? Number.POSITIVE_INFINITY;
       this.#known.set(key, { access, endMs: clock.nowMs() + config.tokenTtlMs, expiresMs });
-      const [oldest] = this.#known.keys();
-      if (this.#known.size > knownMax) this.#known.delete(oldest!);
       return access;
     } catch (error) {
       if (isExpected(error, 'TOKEN_UNKNOWN')) this.#known.delete(key);

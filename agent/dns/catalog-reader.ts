@@ -2,12 +2,13 @@
  * Reads what DNS answers need from the catalog, and caches it. Without a reachable server the agent answers from
  * the cache. Names that the catalog does not have are not cached, so that queries for random names need no memory.
  */
+
+import { LRUCache } from 'lru-cache';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { CatalogQuery, CatalogRows, Rpc } from '../../proto/rpc.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
-import type { PendingStatus } from '../http/consul/json-shapes.ts';
-import { consulStatus } from '../http/consul/json-shapes.ts';
+import { consulStatus, type PendingStatus } from '../../proto/schema/consul-status.ts';
 
 export interface NodeRecord {
   readonly name: string;
@@ -68,9 +69,11 @@ const reuseMsPerItem = 1 / 20;
 export class CatalogReader {
   readonly #options: CatalogReaderOptions;
   readonly #calls = new Map<string, Promise<readonly unknown[]>>();
-  /** The least recently used first. */
-  readonly #cache = new Map<string, CacheEntry>();
-  #itemCount = 0;
+  readonly #cache = new LRUCache<string, CacheEntry>({
+    maxSize: itemsMax,
+    // A larger answer replaces all others: it is the most expensive one to read again.
+    sizeCalculation: ({ items }) => Math.min(itemsMax, items.length),
+  });
 
   constructor(options: CatalogReaderOptions) {
     this.#options = options;
@@ -144,19 +147,8 @@ export class CatalogReader {
   }
 
   #store(key: string, items: readonly unknown[]): void {
-    this.#evict(key);
-    if (items.length === 0) return;
-    this.#cache.set(key, { items, atMs: this.#options.clock.nowMs() });
-    this.#itemCount += items.length;
-    for (const oldest of this.#cache.keys()) {
-      if (this.#itemCount <= itemsMax || oldest === key) return;
-      this.#evict(oldest);
-    }
-  }
-
-  #evict(key: string): void {
-    this.#itemCount -= this.#cache.get(key)?.items.length ?? 0;
-    this.#cache.delete(key);
+    if (items.length === 0) this.#cache.delete(key);
+    else this.#cache.set(key, { items, atMs: this.#options.clock.nowMs() });
   }
 }
 

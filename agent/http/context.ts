@@ -5,6 +5,7 @@ import type { Rpc } from '../../proto/rpc.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
+import type { HttpsCertificates } from '../config/https-certificates.ts';
 import type { ConfigDifference } from '../config/reload/config-diff.ts';
 import type { Diagnosis } from '../doctor/finding.ts';
 import type { Membership } from '../gossip/membership.ts';
@@ -19,7 +20,6 @@ import type { LocalServices } from '../local/local-services.ts';
 import type { AgentLogger } from '../logger.ts';
 import type { PoolStatus } from '../server-client/server-pool.ts';
 import type { SyncStatus } from '../sync/anti-entropy.ts';
-import type { HttpsCertificates } from './https.ts';
 
 export interface AgentFacts {
   readonly node: string;

@@ -2,10 +2,8 @@
 import type { Server, ServerOptions } from 'node:http';
 import { createServer } from 'node:https';
 import type { Socket } from 'node:net';
-import type { SecureContextOptions, TLSSocket } from 'node:tls';
-
-/** In PEM format; `ca` signs the certificates of clients. */
-export type HttpsCertificates = Pick<SecureContextOptions, 'ca' | 'cert' | 'key' | 'minVersion' | 'ciphers'>;
+import type { TLSSocket } from 'node:tls';
+import type { HttpsCertificates } from '../config/https-certificates.ts';
 
 export interface HttpsOptions {
   /** Another object when the files were read again. */

@@ -1,7 +1,7 @@
 /** The HTTP API of this agent, as its watches use it. */
 import { isUnspecified, urlHost } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import type { HttpsCertificates } from '../http/https.ts';
+import type { HttpsCertificates } from '../config/https-certificates.ts';
 
 export interface OwnApi {
   /** `http://127.0.0.1:8500` */

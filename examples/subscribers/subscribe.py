@@ -3,6 +3,8 @@
 after a restart. After a crash the last event may be printed again.
 
     subscribe.py STATE_FILE AGENT_URL...
+
+With access control, set ROLLCALL_HTTP_TOKEN.
 """
 
 import http.client
@@ -39,6 +41,7 @@ def subscribe(agent, file):
     query = urllib.parse.urlencode(read_position(file))
     request = urllib.request.Request(f"{agent}/v1/events/stream?{query}")
     request.add_header("Accept", "application/x-ndjson")
+    request.add_header("X-Consul-Token", os.environ.get("ROLLCALL_HTTP_TOKEN", ""))
     with urllib.request.urlopen(request, timeout=IDLE_TIMEOUT_S) as response:
         log = response.headers["X-Rollcall-Log"]
         for line in response:

@@ -3,6 +3,8 @@
 # agent, and after a restart. After a crash the last event may be printed again.
 #
 #     subscribe.sh STATE_FILE AGENT_URL...
+#
+# With access control, set ROLLCALL_HTTP_TOKEN.
 [ $# -ge 2 ] || { echo "usage: $0 STATE_FILE AGENT_URL..." >&2; exit 2; }
 state=$1
 shift
@@ -20,8 +22,10 @@ while :; do
     [ ! -f "$state" ] || read -r after log <"$state"
     : >"$state.head"
     # An idle stream sends its position every 15 s, so 45 s without data mean a lost connection.
-    curl --no-buffer --silent --show-error --fail --speed-limit 1 --speed-time 45 --dump-header "$state.head" \
-      --header 'Accept: application/x-ndjson' "$agent/v1/events/stream?after=$after${log:+&log=$log}" |
+    # The token is not an argument of curl, because other users can see those.
+    printf 'X-Consul-Token: %s\n' "${ROLLCALL_HTTP_TOKEN-}" |
+      curl --no-buffer --silent --show-error --fail --speed-limit 1 --speed-time 45 --dump-header "$state.head" \
+        --header @- --header 'Accept: application/x-ndjson' "$agent/v1/events/stream?after=$after${log:+&log=$log}" |
       while IFS= read -r line; do
         case $line in
           '{"Schema":1,"Offset":'*'}')
@@ -45,6 +49,9 @@ while :; do
       # The servers have a new event log: start with its oldest event.
       echo "events are missing, read /v1/events/snapshot: the servers have a new log instead of $log" >&2
       rm -f "$state"
+    elif grep -q '^HTTP[^ ]* 403' "$state.head"; then
+      echo "$agent: Permission denied: set ROLLCALL_HTTP_TOKEN to a token that may read nodes and services" >&2
+      exit 1
     elif grep -q '^HTTP[^ ]* 4' "$state.head"; then
       echo "$agent rejected the request: is the offset in $state beyond the end of the event log?" >&2
       exit 1

@@ -3,6 +3,8 @@
  * restart. After a crash the last event may be printed again.
  *
  *     node dist/examples/subscribers/subscribe.js STATE_FILE AGENT_URL…
+ *
+ * With access control, set ROLLCALL_HTTP_TOKEN.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { connect } from 'rollcall/client';
@@ -13,7 +15,10 @@ if (stateFile === undefined || agents.length === 0) {
   process.exit(2);
 }
 
-const client = connect(agents, { onError: (message) => console.error(message) });
+const client = connect(agents, {
+  headers: { 'X-Consul-Token': process.env.ROLLCALL_HTTP_TOKEN ?? '' },
+  onError: (message) => console.error(message),
+});
 for await (const record of client.records(readPosition(stateFile))) {
   if ('Offset' in record) {
     const { Offset, Time, Kind, Node, Check, From, To } = record;

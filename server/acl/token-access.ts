@@ -1,4 +1,6 @@
 /** Finds the rights of a secret in the replicated state of this server. */
+
+import { LRUCache } from 'lru-cache';
 import { Access, anonymousId, anonymousSecret } from '../../proto/acl/access.ts';
 import { Authorizer, type DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { hashSecret } from '../../proto/acl/secret.ts';
@@ -8,7 +10,7 @@ import type { ResolvedToken } from '../../proto/rpc.ts';
 import type { AclToken, PolicyRule } from '../../proto/schema/acl.ts';
 import type { AclState } from '../fsm/acl-state.ts';
 
-/** Compiled rules, for different rights. The oldest are compiled again when they are needed. */
+/** Compiled rules, for different rights. The least recently used are compiled again when they are needed. */
 const compiledMax = 1_000;
 
 export interface TokenAccessPorts {
@@ -20,7 +22,7 @@ export interface TokenAccessPorts {
 
 export class TokenAccess {
   readonly #ports: TokenAccessPorts;
-  readonly #compiled = new Map<string, Authorizer>();
+  readonly #compiled = new LRUCache<string, Authorizer>({ max: compiledMax });
 
   constructor(ports: TokenAccessPorts) {
     this.#ports = ports;
@@ -73,10 +75,6 @@ export class TokenAccess {
     if (authorizer === undefined) {
       authorizer = new Authorizer(rules, defaultPolicy);
       this.#compiled.set(rightsKey, authorizer);
-      for (const oldest of this.#compiled.keys()) {
-        if (this.#compiled.size <= compiledMax) break;
-        this.#compiled.delete(oldest);
-      }
     }
     return new Access(authorizer, accessorId, rightsKey);
   }

@@ -6,8 +6,8 @@
 import type { StreamNetwork } from '../../../proto/rpc/client.ts';
 import { serverNameOf, type TlsMaterial, tlsNetwork } from '../../../proto/rpc/tls.ts';
 import type { AgentConfig, HttpsConfig, TlsConfig } from '../../config/agent-config.ts';
+import type { HttpsCertificates } from '../../config/https-certificates.ts';
 import { readCertificates } from '../../config/sources/certificate-files.ts';
-import type { HttpsCertificates } from '../../http/https.ts';
 
 export class TlsReloader {
   /** TCP, with TLS if the configuration has a `tls` block. */

@@ -2,11 +2,12 @@
 
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
+import { consulStatus, type PendingStatus } from '../../../proto/schema/consul-status.ts';
 import type { LocalCheck } from '../../local/types.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { consulStatus, type PendingStatus, shapeLocalCheck, shapeLocalService } from './json-shapes.ts';
+import { shapeLocalCheck, shapeLocalService } from './json-shapes.ts';
 import type { LocalHealth } from './row-schemas.ts';
 
 /** HTTP status by aggregated status. The first one that any check has is that of the service. */

@@ -1,13 +1,14 @@
 /** `/v1/health/…`: checks, and services with their checks. */
 import type { CatalogQuery } from '../../../proto/rpc.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { consulStatus } from '../../../proto/schema/consul-status.ts';
 import type { ApiRequest } from '../request.ts';
 import type { ApiResponse } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { nodeNameFilter, noProxies, selectInstances } from './catalog.ts';
 import { sortByDistance } from './coordinate.ts';
 import { applyFilter, checkFields, healthServiceFields } from './filter-fields.ts';
-import { consulStatus, shapeInstance, shapeNode } from './json-shapes.ts';
+import { shapeInstance, shapeNode } from './json-shapes.ts';
 import { checkSerializer } from './live-output.ts';
 import type { ApiCheck, ServiceHealth } from './row-schemas.ts';
 

@@ -6,9 +6,9 @@
  */
 import type { CheckRow, NodeRow, OwnService, ServiceRow } from '../../../proto/schema/catalog.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
+import { consulStatus, type PendingStatus } from '../../../proto/schema/consul-status.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { consulVersion } from '../../../proto/version.ts';
-import type { AgentConfig } from '../../config/agent-config.ts';
 import type { Member } from '../../gossip/membership.ts';
 import type { CheckRun, LocalCheck } from '../../local/types.ts';
 import type { ApiCheckRun } from './agent-checks-schemas.ts';
@@ -21,14 +21,6 @@ import type {
   ApiNode,
   CatalogService,
 } from './row-schemas.ts';
-
-/** The status that Consul's clients see for a check without a result. */
-export type PendingStatus = AgentConfig['pendingStatus'];
-
-export function consulStatus(status: string, pending: PendingStatus): string {
-  if (status === 'pending') return pending;
-  return status === 'stale' ? 'critical' : status;
-}
 
 function rollcallStatus({ type, status }: { readonly type: string; readonly status: string }): string {
   return type === 'maintenance' ? 'maintenance' : status;

@@ -1,4 +1,6 @@
 /** Responses in JSON, encoded once for equal requests while the result of their query has the same index. */
+
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../../proto/host.ts';
 import { EncodedJson } from '../response.ts';
 
@@ -12,14 +14,11 @@ interface Entry {
   readonly version: string;
   readonly endMs: number;
   readonly body: Promise<EncodedJson>;
-  bytes: number;
 }
 
 export class ResponseCache {
   readonly #clock: Clock;
-  /** Oldest first. */
-  readonly #entries = new Map<string, Entry>();
-  #bytes = 0;
+  readonly #entries = new LRUCache<string, Entry>({ maxSize: bytesMax });
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -34,33 +33,15 @@ export class ResponseCache {
   /** `version` identifies the rows from which `makeValue` makes the response. */
   get(key: string, version: string, makeValue: () => unknown): Promise<EncodedJson> {
     if (this.has(key, version)) return this.#entries.get(key)!.body;
-    this.#remove(key);
-    const entry: Entry = {
-      version,
-      endMs: this.#clock.nowMs() + ageMsMax,
-      body: encode(makeValue),
-      bytes: 0,
-    };
-    this.#entries.set(key, entry);
-    entry.body.then(
-      ({ bytes }) => {
-        if (this.#entries.get(key) !== entry) return;
-        // A compressed copy is never larger.
-        entry.bytes = entryBytes + 2 * bytes.length + key.length;
-        this.#bytes += entry.bytes;
-        for (const oldest of this.#entries.keys()) {
-          if (this.#bytes <= bytesMax) break;
-          this.#remove(oldest);
-        }
-      },
-      () => this.#entries.get(key) === entry && this.#remove(key),
-    );
+    const entry = { version, endMs: this.#clock.nowMs() + ageMsMax, body: encode(makeValue) };
+    const size = entryBytes + key.length;
+    this.#entries.set(key, entry, { size });
+    const remove = () => this.#entries.peek(key) === entry && this.#entries.delete(key);
+    entry.body.then(({ bytes }) => {
+      // The size of the body is known only now. A compressed copy is never larger.
+      if (remove()) this.#entries.set(key, entry, { size: size + 2 * bytes.length });
+    }, remove);
     return entry.body;
-  }
-
-  #remove(key: string): void {
-    this.#bytes -= this.#entries.get(key)?.bytes ?? 0;
-    this.#entries.delete(key);
   }
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import tls from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import type { HttpsCertificates } from '../../../agent/http/https.ts';
+import type { HttpsCertificates } from '../../../agent/config/https-certificates.ts';
 import { freePort } from '../../ports.ts';
 import { AgentHarness } from '../agent-harness.ts';
 import { rollcall } from '../cli/harness.ts';

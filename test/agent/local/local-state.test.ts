@@ -50,6 +50,7 @@ test('only changes are recorded, with their time', () => {
   expect(records[3]).toEqual({
     kind: 'check.status',
     check: 'door',
+    service: { id: 'shop', name: 'shop' },
     status: 'critical',
     output: 'stuck',
     cause: 'check',

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import {
-  consulStatus,
   shapeCatalogService,
   shapeInstance,
   shapeLocalService,
   shapeMember,
 } from '../../../../agent/http/consul/json-shapes.ts';
 import type { NodeRow, ServiceRow } from '../../../../proto/schema/catalog.ts';
+import { consulStatus } from '../../../../proto/schema/consul-status.ts';
 import { member } from '../harness.ts';
 
 const service: ServiceRow = {
