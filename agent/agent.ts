@@ -55,7 +55,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 async function startParts(context: AgentContext, autoReload: AutoReload): Promise<Agent> {
   const { config, current, host, logger, running } = context;
   // Servers ask this agent for the outputs of its checks, and some checks ask the servers when they run.
-  const local = await openLocal(context, () => connection.rpc);
+  const local = await openLocal(context, () => connection);
   const cluster = await startCluster(context, local);
   const connection: ServerConnection = connectToServers(context, { ...local, ...cluster });
   const parts = { ...local, ...cluster, ...connection };

@@ -1,11 +1,10 @@
-/** The catalog and the members as one token may read them, for DNS, whose clients send no token. */
-import { Access, fullAccess } from '../../proto/acl/access.ts';
+/** The catalog and the members as one token may read them, for DNS, whose clients send no token. The servers filter the catalog. */
+import { Access } from '../../proto/acl/access.ts';
 import { Authorizer } from '../../proto/acl/authorizer.ts';
 import { isExpected } from '../../proto/errors.ts';
-import type { CallMethod, Rpc, RpcCalls } from '../../proto/rpc.ts';
+import type { Rpc } from '../../proto/rpc.ts';
 import type { Membership } from '../gossip/membership.ts';
 import type { AccessControl } from './access-control.ts';
-import { filterRows } from './filter-rows.ts';
 
 const noAccess = new Access(new Authorizer([], 'deny'), '', '');
 
@@ -31,24 +30,16 @@ export function readable(
       },
     },
     rpc: {
-      stream: (method, params, options) => rpc.stream(method, params, options),
+      stream: (method, params, options) => rpc.stream(method, params, { ...options, token: secret() }),
       send: (method, params) => rpc.send(method, params),
-      call: async <M extends CallMethod>(
-        method: M,
-        params: RpcCalls[M]['params'],
-        options?: Parameters<Rpc['call']>[2],
-      ): Promise<RpcCalls[M]['answer']> => {
+      call: async (method, params, options) => {
         try {
           access = await accessControl.accessOf(secret());
         } catch (error) {
           if (isExpected(error, 'TOKEN_UNKNOWN')) access = noAccess;
           throw error;
         }
-        const answer = await rpc.call(method, params, options);
-        if (method !== 'catalog.query' || access === fullAccess) return answer;
-        const { query } = params as RpcCalls['catalog.query']['params'];
-        const found = answer as RpcCalls['catalog.query']['answer'];
-        return { ...found, rows: filterRows(access, query, found.rows) } as never;
+        return rpc.call(method, params, { ...options, token: secret() });
       },
     },
   };

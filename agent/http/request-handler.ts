@@ -1,7 +1,7 @@
 /** The rules for every path of the API: access, methods, bodies and errors. Routes contain only what is special about them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import { accessOf, authorize, forClient, secretOf } from './access/authorize.ts';
+import { authenticate, authorize, forClient } from './access/authorize.ts';
 import { deniedReason } from './access/blocked-requests.ts';
 import { otherSiteReason } from './access/browser-check.ts';
 import { readOnlyReason } from './access/read-only.ts';
@@ -119,10 +119,8 @@ export class RequestHandler {
   async #serve({ access: needed, handler }: Route, parts: RequestParts): Promise<ApiResponse<unknown>> {
     const context = this.#context;
     if (context.acl === null || needed === 'anyone') return handler(new ApiRequest(parts), context);
-    const secret = secretOf(parts);
-    const findAccess = () => accessOf(context, secret);
-    const request = new ApiRequest({ ...parts, access: await findAccess(), findAccess });
+    const request = await authenticate(context, parts);
     authorize(needed, request, context);
-    return handler(request, forClient(context, secret));
+    return handler(request, forClient(context, request));
   }
 }

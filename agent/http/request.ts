@@ -55,6 +55,7 @@ export interface RequestParts {
   /** What the token of the request allows; read again after a long wait. Default: everything. */
   readonly findAccess?: () => Promise<Access>;
   readonly access?: Access;
+  readonly token?: string | undefined;
 }
 
 /** Of requests without a body. */
@@ -70,6 +71,8 @@ export class ApiRequest {
   readonly body: Buffer;
   /** The body of a route with `streams`; `body` is empty then. */
   readonly stream: Readable | null;
+  /** Secret of the client's token or of the default token; '' for the anonymous one, undefined while access control is off. */
+  readonly token: string | undefined;
   readonly #makeSignal: () => AbortSignal;
   readonly #findAccess: (() => Promise<Access>) | undefined;
   #access: Access;
@@ -85,6 +88,7 @@ export class ApiRequest {
     makeSignal,
     access = fullAccess,
     findAccess,
+    token,
   }: RequestParts) {
     this.path = path;
     this.param = param;
@@ -92,6 +96,7 @@ export class ApiRequest {
     this.headers = headers;
     this.body = body;
     this.stream = stream;
+    this.token = token;
     this.#makeSignal = makeSignal;
     this.#access = access;
     this.#findAccess = findAccess;

@@ -11,7 +11,10 @@ import type { ApiResponse } from './response.ts';
 /** What handlers work with: the agent, and what all requests share. */
 export interface RouteContext extends HttpContext {
   readonly catalog: CatalogReader;
-  readonly fanOut: EventFanOut;
+  /** The feed of events that the subscribers with this token share. */
+  fanOutOf(token: string | undefined): EventFanOut;
+  /** Has the rights of this agent, whereas `rpc` has those of the client. */
+  readonly agentRpc: HttpContext['rpc'];
 }
 
 export type Handler<Body = never> = (

@@ -9,7 +9,7 @@ import { limitConnections } from './access/blocked-requests.ts';
 import { ActiveRequests } from './active-requests.ts';
 import { CatalogReader } from './consul/blocking-query.ts';
 import type { HttpContext } from './context.ts';
-import { EventFanOut } from './events/event-fan-out.ts';
+import { fanOutsByToken } from './events/event-fan-out.ts';
 import { acceptWebSockets } from './events/event-websocket.ts';
 import type { HttpsOptions } from './https.ts';
 import { RequestHandler, type Restrictions } from './request-handler.ts';
@@ -47,7 +47,8 @@ export async function startHttp(
   const context = {
     ...httpContext,
     catalog: new CatalogReader(httpContext),
-    fanOut: new EventFanOut(rpc, clock),
+    fanOutOf: fanOutsByToken(rpc, clock),
+    agentRpc: rpc,
   };
   const options = {
     maxHeaderSize: headerBytesMax,

@@ -2,8 +2,9 @@
  * Alias checks have the worst status of other checks. Those for a service of this node are not run, but updated when one of these
  * checks changes. As in Consul, the alias of a service also follows the checks of its node.
  */
-import { type AliasSource, aliasResult } from '../../checks/types/alias.ts';
+import { aliasResult, type FollowedCheck } from '../../checks/types/alias.ts';
 import type { CheckResult } from '../../checks/types/check-type.ts';
+import { ExpectedError } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
@@ -132,15 +133,28 @@ function statusGroup(status: string): keyof ChecksByStatus {
   return status === 'pending' || status === 'warning' || status === 'passing' ? status : 'critical';
 }
 
-/** Checks of other nodes, from the catalog. */
-export function aliasChecksFromCatalog(rpc: Rpc): AliasSource {
-  return {
-    checksOf: async (node, service) => {
-      const query = { of: 'nodeChecks', node } as const;
-      const { rows } = await rpc.call('catalog.query', { query, mode: 'default', maxStaleMs: null });
-      return rows.checks.filter(({ serviceId, type }) =>
-        serviceId === '' ? type !== 'alias' : serviceId === service,
-      );
-    },
-  };
+/**
+ * The checks that the alias of another node follows. Rejects with PERMISSION_DENIED if the token of `rpc` may not read them: without
+ * checks, the alias would be passing.
+ */
+export async function aliasChecksFromCatalog(
+  rpc: Rpc,
+  node: string,
+  service: string,
+): Promise<readonly FollowedCheck[]> {
+  const read = (of: 'node' | 'nodeChecks') =>
+    rpc.call('catalog.query', { query: { of, node }, mode: 'default', maxStaleMs: null });
+  const { rows, isFiltered } = await read('nodeChecks');
+  if (isFiltered && !rows.checks.some(({ serviceId }) => serviceId === service)) {
+    const { nodes, services } = (await read('node')).rows;
+    const denied = (reason: string) =>
+      new ExpectedError('PERMISSION_DENIED', `the token of this alias check ${reason}`);
+    if (nodes.length === 0) throw denied("lacks permission 'node:read'");
+    if (service !== '' && !services.some(({ id }) => id === service)) {
+      throw denied(`lacks permission 'service:read', or there is no service "${service}"`);
+    }
+  }
+  return rows.checks.filter(({ serviceId, type }) =>
+    serviceId === '' ? type !== 'alias' : serviceId === service,
+  );
 }

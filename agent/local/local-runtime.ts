@@ -12,7 +12,7 @@ import { formatDuration } from '../../proto/text/duration.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { DefinitionChange } from '../config/reload/config-diff.ts';
 import { Journal } from '../sync/journal.ts';
-import { LocalServices, type LocalSettings } from './local-services.ts';
+import { LocalServices, type LocalServicesPorts, type LocalSettings } from './local-services.ts';
 import { LocalState, type PersistedRows } from './local-state.ts';
 import type { MaintenanceReasons } from './maintenance.ts';
 import { PersistedValues } from './persisted-values.ts';
@@ -32,6 +32,7 @@ export interface LocalRuntimePorts {
   readonly checkTypes: CheckTypes;
   /** See `LocalServicesPorts`. Default: there is none. */
   readonly isOutage?: () => Promise<boolean>;
+  readonly accessOf?: LocalServicesPorts['accessOf'];
 }
 
 interface Opened {
@@ -74,6 +75,7 @@ export class LocalRuntime {
       onDropped: (id, reason) =>
         logger.warn(`removed check ${id}, which an API client had registered: ${reason}`),
       isOutage: ports.isOutage ?? (async () => false),
+      accessOf: ports.accessOf,
       onServiceRemoved: (serviceId, checkId, criticalMs) =>
         logger.warn(
           `removed service ${serviceId}: its check ${checkId} was critical for ${formatDuration(criticalMs)}`,

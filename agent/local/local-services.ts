@@ -15,6 +15,7 @@ import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/defi
 import type { AgentConfig } from '../config/agent-config.ts';
 import { type DefinitionChange, diffDefinitions, type Registered } from '../config/reload/config-diff.ts';
 import { AgentChecks } from './agent-checks.ts';
+import { AliasAccess, type AliasAccessHost } from './alias-access.ts';
 import { LocalAliases } from './alias-checks.ts';
 import type { LocalState } from './local-state.ts';
 import { Maintenance, type MaintenanceReasons } from './maintenance.ts';
@@ -37,6 +38,8 @@ export interface LocalServicesPorts {
   isOutage(): Promise<boolean>;
   /** Called before a service is removed because of `deregister_critical_service_after`. */
   onServiceRemoved(serviceId: string, checkId: string, criticalMs: number): void;
+  /** The rights of a token, for alias checks. Undefined while access control is off. */
+  readonly accessOf?: AliasAccessHost['accessOf'] | undefined;
   makeRunner(onChange: (change: StatusChange) => void, onRun: (report: RunReport) => void): CheckRunner;
 }
 
@@ -44,7 +47,8 @@ export class LocalServices {
   readonly #ports: LocalServicesPorts;
   readonly #runner: CheckRunner;
   /** Alias checks for services of this node. */
-  readonly #aliases = new LocalAliases((id, result) => this.#setAliasStatus(id, result));
+  readonly #aliases = new LocalAliases((id, result) => this.#receiveAliasResult(id, result));
+  readonly #aliasAccess: AliasAccess | null;
   readonly #removals: ServiceRemovals;
   readonly #maintenance: Maintenance;
   readonly values: ValueHistory;
@@ -54,6 +58,9 @@ export class LocalServices {
     this.#ports = ports;
     this.#maintenance = new Maintenance(ports.state, ports.maintenance);
     this.agentChecks = new AgentChecks(ports.clock, ports.state);
+    const { node, clock, accessOf } = ports;
+    const report = this.#setAliasStatus.bind(this);
+    this.#aliasAccess = accessOf === undefined ? null : new AliasAccess({ node, clock, accessOf, report });
     this.values = new ValueHistory(ports.clock);
     this.#runner = ports.makeRunner(
       (change) => this.#receiveChange(change),
@@ -103,6 +110,7 @@ export class LocalServices {
     this.#removals.stop();
     this.agentChecks.stop();
     await this.#runner.stop();
+    this.#aliasAccess?.stop();
   }
 
   get runner(): CheckRunner {
@@ -123,6 +131,13 @@ export class LocalServices {
 
   services(): readonly OwnService[] {
     return this.#ports.state.ownServices();
+  }
+
+  /** Secret of the token with which an alias check reads; undefined if it has the rights of the agent. */
+  tokenOf(id: string): string | undefined {
+    const { registrations } = this.#ports;
+    const check = registrations.check(id);
+    return check?.token || registrations.service(check?.serviceId ?? '')?.token || undefined;
   }
 
   /** Throws BAD_REQUEST when the id is that of a check of another service. */
@@ -247,6 +262,7 @@ export class LocalServices {
     const { state, node } = this.#ports;
     const { spec } = definition;
     const isLocalAlias = spec.type === 'alias' && (spec.node === '' || spec.node === node);
+    this.#aliasAccess?.cancel(definition.id);
     this.#aliases.define(definition.id, isLocalAlias ? spec : null);
     state.putCheck({
       id: definition.id,
@@ -266,12 +282,25 @@ export class LocalServices {
   #stopCheck(id: string): void {
     this.#runner.remove(id);
     this.#aliases.define(id, null);
+    this.#aliasAccess?.cancel(id);
     this.#removals.cancel(id);
   }
 
   #receiveChange({ definition, to, output, cause }: StatusChange): void {
     this.#ports.state.changeStatus(definition.id, to, output, cause);
     this.#removals.update(definition, this.#runner.view(definition.id));
+  }
+
+  #receiveAliasResult(id: string, result: CheckResult): void {
+    const { registrations } = this.#ports;
+    const token = this.tokenOf(id);
+    if (this.#aliasAccess === null || token === undefined) {
+      this.#setAliasStatus(id, result);
+      return;
+    }
+    const { spec } = registrations.check(id)!;
+    const serviceName = spec.type === 'alias' ? registrations.service(spec.service)?.name : undefined;
+    this.#aliasAccess.update(id, { token, serviceName, result });
   }
 
   #setAliasStatus(id: string, { status, output }: CheckResult): void {

@@ -25,8 +25,8 @@ export interface EventStreamRequest {
   readonly filter: EventFilter;
   /** Name of a cursor; `after` null then means after its acknowledged offset. */
   readonly cursor?: string | undefined;
-  /** Only events that the token of the client may read. */
-  readonly checksToken?: boolean;
+  /** Get the position each time the servers have skipped the newest event. */
+  readonly positions?: boolean;
   /** With `cursor`: the subscriber acknowledges events, so the servers notice when it hangs. */
   readonly confirms?: boolean;
 }
@@ -48,10 +48,10 @@ export async function* followEvents(
   ports: EventFeedPorts,
 ): AsyncGenerator<StreamRecord, void, undefined> {
   const { clock, signal, retryFromStart = false } = ports;
-  const { filter, cursor, confirms = false, checksToken = false } = request;
+  const { filter, cursor, confirms = false, positions = false } = request;
   const options = {
     ...(cursor === undefined ? {} : { cursor, confirms }),
-    ...(checksToken ? { checksToken } : {}),
+    ...(positions ? { positions } : {}),
   };
   // For new events the current offset is needed first, or events would be missed if the server failed before the first one.
   const onlyNew = request.after === null && cursor === undefined;

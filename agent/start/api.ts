@@ -3,7 +3,6 @@
 import { sharePending } from '../../proto/share-pending.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { programVersion } from '../../proto/version.ts';
-import { AccessControl } from '../acl/access-control.ts';
 import { readable } from '../acl/readable.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
@@ -21,21 +20,10 @@ type Commands = Pick<HttpContext, 'reload' | 'leave'>;
 
 /** Rejects with one line that names the port and its key. */
 export async function startApi(context: AgentContext, parts: Parts, agent: Commands): Promise<void> {
-  const { config, current, host, onBug } = context;
-  const { agentTokens, gossip, rpc, server } = parts;
+  const { current, host, onBug } = context;
+  const { acl, agentTokens, gossip, rpc } = parts;
   const { clock, random } = host;
-  const acl =
-    config.acl === null || agentTokens === null
-      ? null
-      : new AccessControl({
-          clock,
-          rpc,
-          config: config.acl,
-          node: config.nodeName,
-          isServer: server !== null,
-          tokens: () => agentTokens.current(),
-        });
-  await startHttpServers(context, httpContext(context, parts, agent, acl));
+  await startHttpServers(context, httpContext(context, parts, agent));
   await startDnsServers(context, {
     clock,
     random,
@@ -47,14 +35,9 @@ export async function startApi(context: AgentContext, parts: Parts, agent: Comma
   });
 }
 
-function httpContext(
-  context: AgentContext,
-  parts: Parts,
-  agent: Commands,
-  acl: AccessControl | null,
-): HttpContext {
+function httpContext(context: AgentContext, parts: Parts, agent: Commands): HttpContext {
   const { config, current, host, folder, logger, running, onBug, onEnd } = context;
-  const { local, agentTokens, gossip, gossipEvents, messages, server, rpc, pool, sync } = parts;
+  const { local, acl, agentTokens, gossip, gossipEvents, messages, server, rpc, pool, sync } = parts;
   const { nodeName, datacenter } = config;
   const { clock, random } = host;
   const keyRotation = new KeyRotation({

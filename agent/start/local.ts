@@ -4,7 +4,9 @@ import type { CheckTypes } from '../../checks/types/check-type.ts';
 import { checkTypes } from '../../checks/types/index.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { startTask } from '../../proto/tasks.ts';
+import type { AccessControl } from '../acl/access-control.ts';
 import { AgentTokens } from '../acl/agent-tokens.ts';
+import { withToken } from '../acl/with-token.ts';
 import { aliasChecksFromCatalog } from '../local/alias-checks.ts';
 import { reportClockJumps } from '../local/clock-jumps.ts';
 import { LocalRuntime } from '../local/local-runtime.ts';
@@ -19,22 +21,30 @@ export interface LocalParts {
   readonly agentTokens: AgentTokens | null;
 }
 
-/** Reads the state on disk. No check runs, and `rpc` is not called, before the HTTP API listens. */
-export async function openLocal(context: AgentContext, rpc: () => Rpc): Promise<LocalParts> {
+interface Servers {
+  readonly rpc: Rpc;
+  readonly acl: AccessControl | null;
+}
+
+/** Reads the state on disk. No check runs, and `servers` is not called, before the HTTP API listens. */
+export async function openLocal(context: AgentContext, servers: () => Servers): Promise<LocalParts> {
   const { config, current, host, folder, logger, running } = context;
   const { clock, random, disk } = host;
   const { sandbox } = host.checkHost;
   running.onStop(() => sandbox.stop());
   // Kills processes of scripts that an earlier run of the agent left behind.
   await sandbox.killOrphans();
-  const local = await LocalRuntime.open({
+  const rpc = () => servers().rpc;
+  const types = makeCheckTypes(host, rpc, (id) => local.services.tokenOf(id));
+  const local: LocalRuntime = await LocalRuntime.open({
     config,
     disk,
     clock,
     random,
     folder,
     logger,
-    checkTypes: redactCheckOutput(makeCheckTypes(host, rpc), () => current.config.secrets),
+    checkTypes: redactCheckOutput(types, () => current.config.secrets),
+    accessOf: config.acl === null ? undefined : (token) => servers().acl!.accessOf(token),
     isOutage: () => isOutage(rpc()),
   });
   running.onStop(() => local.stop());
@@ -55,11 +65,15 @@ export function startChecks({ current, host }: AgentContext, { local }: LocalPar
   host.onDiskProblem?.((problem) => local.services.agentChecks.report('disk', problem));
 }
 
-function makeCheckTypes({ checkHost, clock }: AgentHost, rpc: () => Rpc): CheckTypes {
+function makeCheckTypes(
+  { checkHost, clock }: AgentHost,
+  rpc: () => Rpc,
+  tokenOf: (checkId: string) => string | undefined,
+): CheckTypes {
   return checkTypes({
     ...checkHost,
     aliases: {
-      checksOf: (node, service) => aliasChecksFromCatalog(rpc()).checksOf(node, service),
+      checksOf: (node, service, id) => aliasChecksFromCatalog(withToken(rpc(), tokenOf(id)), node, service),
     },
     leaderClock: { offsetMs: (timeoutMs) => leaderClock(rpc(), clock).offsetMs(timeoutMs) },
   });

@@ -1,6 +1,7 @@
 /** Connects this agent to the servers, and sends them what it knows. */
 
 import type { Rpc } from '../../proto/rpc.ts';
+import { AccessControl } from '../acl/access-control.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import { AbsenceReporter } from '../server-client/absence-reporter.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
@@ -15,6 +16,8 @@ export interface ServerConnection {
   readonly rpc: Rpc;
   /** Null on a server, which is called without a socket. */
   readonly pool: ServerPool | null;
+  /** Null while access control is off. */
+  readonly acl: AccessControl | null;
   readonly sync: AntiEntropy;
 }
 
@@ -62,7 +65,18 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
   // On a server no connection triggers the first comparison.
   if (server !== null) sync.compareSoon();
   running.onStop(() => sync.stop());
-  return { rpc, pool, sync };
+  const acl =
+    config.acl === null || agentTokens === null
+      ? null
+      : new AccessControl({
+          clock,
+          rpc,
+          config: config.acl,
+          node: config.nodeName,
+          isServer: server !== null,
+          tokens: () => agentTokens.current(),
+        });
+  return { rpc, acl, pool, sync };
 }
 
 /** Reports failures, which this agent learns from gossip, to the servers. */

@@ -13,16 +13,16 @@ export interface FollowedCheck {
 }
 
 export interface AliasSource {
-  /** Checks in the catalog. `service` '' means the checks of the node itself. */
-  checksOf(node: string, service: string): Promise<readonly FollowedCheck[]>;
+  /** Checks in the catalog, read with the token of the check `aliasId`. `service` '' means the checks of the node itself. */
+  checksOf(node: string, service: string, aliasId: string): Promise<readonly FollowedCheck[]>;
 }
 
 /** For aliases of other nodes. The agent updates aliases of its own node itself when a check changes. */
 export function aliasCheck(source: AliasSource): CheckType<SpecOf<'alias'>> {
   return {
-    async run({ node, service }) {
+    async run({ node, service }, { checkId }) {
       try {
-        return aliasResult(await source.checksOf(node, service));
+        return aliasResult(await source.checksOf(node, service, checkId));
       } catch (error) {
         return critical(`Cannot read the checks of ${node} from the catalog: ${messageOf(error)}`);
       }

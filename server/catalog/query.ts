@@ -7,21 +7,10 @@ import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.t
 import type { Catalog } from './catalog.ts';
 import { statusTopic, topicOf } from './indexes.ts';
 
-export interface QueryAnswer {
-  readonly rows: CatalogRows;
-  /** Index of the last change of the result, at least 1. */
-  readonly index: number;
-}
-
-export function queryCatalog(catalog: Catalog, query: CatalogQuery): QueryAnswer {
+/** All rows of a query, whoever asks. */
+export function selectRows(catalog: Catalog, query: CatalogQuery): CatalogRows {
   const nodes = query.withNodes ? shownNodes(catalog) : [];
-  const rows = { nodes, services: [], checks: [], ...rowsOf(catalog, query) };
-  return { rows, index: indexOf(catalog, query) };
-}
-
-/** Index of the last change of the result, at least 1. */
-export function indexOf(catalog: Catalog, query: CatalogQuery): number {
-  return Math.max(1, ...topicsOf(catalog, query).map((topic) => catalog.indexes.of(topic)));
+  return { nodes, services: [], checks: [], ...rowsOf(catalog, query) };
 }
 
 /** What the query reads: see `Indexes`. */

@@ -9,11 +9,11 @@ import type { Logger } from '../../proto/logger.ts';
 import type { Entry, Membership, RaftMessage, ServerId } from '../../proto/raft.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
 import { writeError } from '../../proto/store/disk-errors.ts';
-import { IndexNotifier } from '../catalog/index-notifier.ts';
 import { EventLog } from '../events/event-log.ts';
 import { History } from '../events/history.ts';
 import { type Applied, Fsm } from '../fsm/fsm.ts';
 import { Raft, type RaftConfig } from '../raft/raft.ts';
+import { IndexNotifier } from '../reads/index-notifier.ts';
 import { RaftLogStore } from '../storage/raft-log-store.ts';
 import { SnapshotStore } from '../storage/snapshot-store.ts';
 import { RaftNode, type RaftNodeLimits } from './raft-node.ts';
@@ -125,7 +125,7 @@ export class Consensus {
         : { index: newest.header.meta.membershipIndex, membership: newest.header.meta.membership },
       limits.snapshots,
     );
-    const indexNotifier = new IndexNotifier(clock, () => fsm.state.catalog);
+    const indexNotifier = new IndexNotifier(clock, () => fsm.state);
     const raftNode = new RaftNode(
       {
         ...ports,

@@ -1,4 +1,7 @@
 /** History of one check, node or service from the event log: status changes, their number and the uptime. */
+
+import { type Access, fullAccess } from '../../proto/acl/access.ts';
+import { canReadEvent } from '../../proto/acl/event-access.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { HistoryAnswer, HistoryQuery, HistorySpan, ServiceHistoryAnswer } from '../../proto/rpc.ts';
@@ -55,7 +58,8 @@ export class History {
     this.#index = new HistoryIndex(ports.source);
   }
 
-  async read(query: HistoryQuery): Promise<HistoryAnswer> {
+  /** The id of the check may have belonged to another service before: `access` decides about each output. */
+  async read(query: HistoryQuery, access: Access = fullAccess): Promise<HistoryAnswer> {
     const { source, clock } = this.#ports;
     await this.#index.catchUp();
     const { last: offset, logId } = source;
@@ -63,7 +67,7 @@ export class History {
     const untilMs = clock.wallMs();
     const { spans, present, statusSinceMs } = this.#spans(query, knownMs, untilMs);
     return {
-      spans: await this.#shown(spans, present),
+      spans: await this.#shown(spans, present, access),
       changes: spans.filter((span) => span.offset !== 0 && span.fromMs > query.sinceMs).length,
       ...shares(spans, untilMs),
       untilMs,
@@ -157,7 +161,7 @@ export class History {
     return { status: row.status, sinceMs: Date.parse(row.lastChange), output: row.output };
   }
 
-  async #shown(spans: readonly Span[], present: Present | null): Promise<HistorySpan[]> {
+  async #shown(spans: readonly Span[], present: Present | null, access: Access): Promise<HistorySpan[]> {
     const firstShown = Math.max(0, spans.length - spansMax);
     const firstTold = spans.length - outputsMax;
     const shown: HistorySpan[] = [];
@@ -165,11 +169,16 @@ export class History {
       const span = spans[at]!;
       const next = spans[at + 1];
       let output = '';
-      if (span.offset !== 0 && at >= firstTold) output = (await this.#event(span.offset))?.Output ?? '';
+      if (span.offset !== 0 && at >= firstTold) output = await this.#output(span.offset, access);
       else if (next === undefined && span.status === present?.status) output = present.output;
       shown.push({ ...span, toMs: next?.fromMs ?? null, output });
     }
     return shown;
+  }
+
+  async #output(offset: number, access: Access): Promise<string> {
+    const event = await this.#event(offset);
+    return event !== null && canReadEvent(access, event) ? event.Output : '';
   }
 
   /** Null when the event has been trimmed. */

@@ -42,6 +42,8 @@ export interface SubscriptionRequest {
   /** '' when the subscriber does not know the id of its log. */
   readonly logId: string;
   readonly matches: (event: HealthEvent) => boolean;
+  /** Send the position each time the newest event did not match. Default: false. */
+  readonly positions?: boolean;
 }
 
 /** A stored event, or a notice with a position or a gap. */
@@ -72,6 +74,7 @@ export async function* subscribe(
   else await cursor.reach(request.after);
   while (!signal.aborted) {
     yield* cursor.readOn();
+    if (request.positions && cursor.hasSkipped) yield cursor.position();
     await cursor.wait();
     if (!signal.aborted && cursor.isQuiet) yield cursor.position();
   }
@@ -116,6 +119,11 @@ class Cursor {
   position(): SubscriptionItem {
     this.#noteTold();
     return { notice: { Position: this.#at } };
+  }
+
+  /** Whether events were skipped since the last record. */
+  get hasSkipped(): boolean {
+    return this.#skipped > 0;
   }
 
   /** Whether the subscriber should get its position now. */

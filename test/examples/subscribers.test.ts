@@ -1,10 +1,12 @@
 /** Runs the example subscribers, each if its interpreter is installed. */
 import { type ChildProcess, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { AgentHarness } from '../agent/agent-harness.ts';
 import { startApi } from '../agent/http/harness.ts';
 import { describeWithPeers } from '../peers.ts';
 
@@ -82,6 +84,24 @@ describe.each(subscribers)('%s', (_name, needs, command) => {
       server.flap('ext', 'critical', 3);
       const after = new Subscriber(argv);
       await expect.poll(() => after.offsets(), polling).toEqual([16, 17, 18]);
+    });
+
+    test('under default deny, fails without a token and stores no offset, and reads with one', async () => {
+      const token = randomUUID();
+      const agent = new AgentHarness();
+      agent.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${token}}}`);
+      await agent.start();
+      const status = async () => (await agent.request('GET', `/v1/events?token=${token}`)).status;
+      await expect.poll(status, polling).toBe(200);
+      const file = stateFile();
+      const run = (secret: string) =>
+        new Subscriber(['env', `ROLLCALL_HTTP_TOKEN=${secret}`, ...command, file, agent.url]);
+      const refused = run('');
+      await expect.poll(() => refused.exitCode, polling).toBe(1);
+      await expect.poll(() => refused.error, polling).toContain('Permission denied');
+      expect(existsSync(file)).toBe(false);
+      const allowed = run(token);
+      await expect.poll(() => allowed.offsets()[0], polling).toBe(1);
     });
 
     test('reports a gap, also for a new event log, and continues after it', async () => {

@@ -5,7 +5,72 @@ import type { Mutant } from './mutant.ts';
 const callers: readonly Mutant[] = [];
 
 /** What a token may read. */
-const reads: readonly Mutant[] = [];
+const reads: readonly Mutant[] = [
+  {
+    name: 'unfiltered-read',
+    bug: 'a server sends all rows to every token',
+    test: 'test/server/reads/access.test.ts',
+    file: 'server/reads/read.ts',
+    from: 'rights === allRows ?',
+    to: 'true ?',
+  },
+  {
+    name: 'cursor-without-right',
+    bug: 'reading events creates a cursor without the right to it',
+    test: 'test/server/reads/access.test.ts',
+    file: 'server/rpc/methods/events.ts',
+    from: "if (cursor !== undefined) caller.access().require('event:write', cursor);",
+    to: '',
+  },
+  {
+    name: 'event-by-service-id',
+    bug: 'rules are compared with the id of the service of an event',
+    test: 'test/server/reads/access.test.ts',
+    file: 'proto/acl/event-access.ts',
+    from: '(access, Service, ServiceName)',
+    to: '(access, Service, Service)',
+  },
+  {
+    name: 'history-of-former-service',
+    bug: 'the history shows the outputs of a former check with the same id',
+    test: 'test/server/reads/access.test.ts',
+    file: 'server/events/history.ts',
+    from: ' && canReadEvent(access, event)',
+    to: '',
+  },
+  {
+    name: 'answer-for-other-rights',
+    bug: 'a shared answer is used although its token has other rights now',
+    test: 'test/agent/reads/table-reader.test.ts',
+    file: 'agent/reads/table-reader.ts',
+    from: 'rights === this.#groupOf(client)',
+    to: 'true',
+  },
+  {
+    name: 'cache-without-rights',
+    bug: 'tokens with different rights share an encoded response',
+    test: 'test/agent/reads/table-reader.test.ts',
+    file: 'agent/http/consul/blocking-query.ts',
+    from: '{rights} ',
+    to: '{0} ',
+  },
+  {
+    name: 'feed-with-agent-token',
+    bug: 'subscribers get the events that the agent may read',
+    test: 'test/agent/acl/limited-tokens.test.ts',
+    file: 'agent/http/events/event-fan-out.ts',
+    from: 'withToken(rpc, token)',
+    to: 'rpc',
+  },
+  {
+    name: 'alias-with-agent-token',
+    bug: 'an alias check reads with the rights of the agent',
+    test: 'test/agent/acl/limited-tokens.test.ts',
+    file: 'agent/http/consul/local-access.ts',
+    from: 'token: token || anonymousSecret',
+    to: "token: ''",
+  },
+];
 
 /** Reserved checks, and what gossip may cause and carry. */
 const checks: readonly Mutant[] = [

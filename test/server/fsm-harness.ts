@@ -1,7 +1,9 @@
 /** A state machine with its own log: the test commits commands and checks the events. */
+
+import { fullAccess } from '../../proto/acl/access.ts';
 import { encode } from '../../proto/codec.ts';
 import type { Membership } from '../../proto/raft.ts';
-import type { IdempotencyKey } from '../../proto/rpc.ts';
+import type { CatalogQuery, IdempotencyKey } from '../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
@@ -9,6 +11,8 @@ import type { CommandBody } from '../../server/fsm/command.ts';
 import { type CommandResultOf, encodeCommand } from '../../server/fsm/command.ts';
 import { Fsm } from '../../server/fsm/fsm.ts';
 import type { CommandResult } from '../../server/fsm/outcome.ts';
+import { catalogRead } from '../../server/reads/catalog.ts';
+import { resultOf } from '../../server/reads/read.ts';
 
 export const startMs = Date.parse('2026-11-22T03:12:00.000Z');
 
@@ -64,6 +68,11 @@ export class FsmHarness {
     const applied = this.fsm.apply({ index: index + 1, term: 1, kind, data });
     this.events.push(...applied.events);
     return applied.result;
+  }
+
+  /** With all rights. */
+  query(query: CatalogQuery) {
+    return resultOf(catalogRead, this.fsm.state, query, fullAccess);
   }
 }
 

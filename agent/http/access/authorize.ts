@@ -1,9 +1,7 @@
-/** Decides whether a request may use a route. Handlers check rights that depend on names with the same `request.access`. */
-import { type Access, fullAccess } from '../../../proto/acl/access.ts';
 import type { Resource } from '../../../proto/acl/permission.ts';
-import type { Rpc } from '../../../proto/rpc.ts';
+import { withToken } from '../../acl/with-token.ts';
 import type { HttpContext } from '../context.ts';
-import type { ApiRequest } from '../request.ts';
+import { ApiRequest, type RequestParts } from '../request.ts';
 import type { RouteAccess, RouteContext } from '../route.ts';
 
 /** In Consul's order. `Authorization: Basic` is not a token: Prometheus always sends one. */
@@ -14,8 +12,14 @@ export function secretOf({ query, headers }: Pick<ApiRequest, 'query' | 'headers
 }
 
 /** Rejects with TOKEN_UNKNOWN for an unknown token, also if the route needs none of its rights. */
-export async function accessOf({ acl }: Pick<HttpContext, 'acl'>, secret: string): Promise<Access> {
-  return acl === null ? fullAccess : acl.accessOf(secret);
+export async function authenticate(
+  { acl }: Pick<HttpContext, 'acl'>,
+  parts: RequestParts,
+): Promise<ApiRequest> {
+  if (acl === null) return new ApiRequest(parts);
+  const token = acl.secretFor(secretOf(parts));
+  const findAccess = async () => acl.accessOf(token);
+  return new ApiRequest({ ...parts, token, access: await findAccess(), findAccess });
 }
 
 /** Throws PERMISSION_DENIED. */
@@ -36,14 +40,6 @@ export function authorize(
 }
 
 /** The servers check the rights of the client too: an agent cannot give it more than it has. */
-export function forClient(context: RouteContext, secret: string): RouteContext {
-  const { rpc, acl } = context;
-  if (acl === null) return context;
-  const token = acl.secretFor(secret);
-  const clientRpc: Rpc = {
-    call: (method, params, options) => rpc.call(method, params, { ...options, token }),
-    stream: (method, params, options) => rpc.stream(method, params, { ...options, token }),
-    send: (method, params) => rpc.send(method, params),
-  };
-  return { ...context, rpc: clientRpc };
+export function forClient(context: RouteContext, { token }: ApiRequest): RouteContext {
+  return { ...context, rpc: withToken(context.rpc, token) };
 }

@@ -16,6 +16,7 @@ import {
   requireCheckWrite,
   requireOwnerWrite,
   requireReplacedChecks,
+  withAliasToken,
 } from './local-access.ts';
 import type { ApiLocalCheck } from './row-schemas.ts';
 
@@ -91,7 +92,7 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
   }
   requireOwnerWrite(request.access, context, serviceId);
   requireReplacedChecks(request.access, context, [definition]);
-  context.local.registerCheck(definition);
+  context.local.registerCheck(withAliasToken(request, definition));
   return empty();
 }
 

@@ -14,7 +14,7 @@ import { persisted, rejectScripts } from './agent-checks.ts';
 import type { HashedService } from './agent-services-schemas.ts';
 import { applyFilter, serviceFields } from './filter-fields.ts';
 import { shapeLocalService } from './json-shapes.ts';
-import { requireReplacedChecks, requireServiceWrite } from './local-access.ts';
+import { requireReplacedChecks, requireServiceWrite, withAliasToken } from './local-access.ts';
 import type { ApiLocalService } from './row-schemas.ts';
 
 /** Interval at which a blocking query looks for a change of its service. */
@@ -58,7 +58,8 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
   requireReplacedChecks(request.access, context, definition.checks);
   rejectScripts(definition.checks, context);
   const replaceChecks = request.has('replace-existing-checks');
-  context.local.registerService(withTaggedAddresses(definition), { replaceChecks });
+  const checks = definition.checks.map((check) => withAliasToken(request, check));
+  context.local.registerService(withTaggedAddresses({ ...definition, checks }), { replaceChecks });
   return empty();
 }
 

@@ -3,40 +3,33 @@
  * has the offset of the last event that its rows include: a client that follows the event log from there misses nothing.
  */
 import { anonymousId } from '../../../proto/acl/access.ts';
+import { allRows } from '../../../proto/acl/read-rights.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock, Random } from '../../../proto/host.ts';
-import { sleep } from '../../../proto/notifier.ts';
-import type { CatalogQuery, CatalogRows, ReadMetadata, ReadMode } from '../../../proto/rpc.ts';
+import type {
+  CatalogAnswer,
+  CatalogQuery,
+  CatalogRows,
+  ReadMetadata,
+  ReadMode,
+  ReadOptions,
+} from '../../../proto/rpc.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
-import { filterRows } from '../../acl/filter-rows.ts';
+import { type Blocking, TableReader } from '../../reads/table-reader.ts';
 import { error500 } from '../consul-errors.ts';
 import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, type Headers, json } from '../response.ts';
-import { BlockingQueryWaiters, type CatalogAnswer } from './blocking-query-waiters.ts';
 import { ResponseCache } from './response-cache.ts';
-
-/** Delay after a repeated query whose result has not changed. */
-const repeatMs = 100;
-
-export interface ReadOptions {
-  readonly mode: ReadMode;
-  readonly maxStaleMs: number | null;
-}
-
-/** Returns a text that is equal for answers with equal responses, or undefined if each new index counts as a change. */
-type DigestOf = (answer: CatalogAnswer) => Promise<string> | string | undefined;
 
 export class CatalogReader {
   readonly #context: HttpContext;
-  readonly #waiters: BlockingQueryWaiters;
+  readonly #table: TableReader<'catalog'>;
   readonly #responses: ResponseCache;
-  /** Queries of this turn of the event loop; they are sent at its end. */
-  #turn: { readonly end: Promise<void>; readonly answers: Map<string, Promise<CatalogAnswer>> } | null = null;
 
   constructor(context: HttpContext) {
     this.#context = context;
-    this.#waiters = new BlockingQueryWaiters(context);
+    this.#table = new TableReader('catalog', context);
     this.#responses = new ResponseCache(context.clock);
   }
 
@@ -48,26 +41,28 @@ export class CatalogReader {
   async read(
     request: ApiRequest,
     query: CatalogQuery,
-    digestOf?: DigestOf,
+    digestOf?: Blocking<CatalogAnswer>['digestOf'],
   ): Promise<CatalogAnswer & { headers: Headers }> {
     const options = readOptions(request);
     this.checkDatacenter(request);
     const index = blockingIndex(request);
+    const { random } = this.#context;
     const answer =
       index === 0n
-        ? await this.#query(query, options)
-        : await this.#block(request, query, options, index, digestOf);
-    if (index !== 0n) await request.renewAccess();
-    const rows = filterRows(request.access, query, answer.rows);
+        ? await this.#table.query(request, query, options)
+        : await this.#table.block(request, query, options, {
+            index,
+            waitMs: blockingWaitMs(request, random),
+            digestOf,
+          });
     const headers = readHeaders(answer, options.mode, request);
-    if (rows === answer.rows || request.access.accessorId === anonymousId)
-      return { headers, ...answer, rows };
-    return { ...answer, rows, headers: { ...headers, 'X-Consul-Results-Filtered-By-ACLs': 'true' } };
+    if (!answer.isFiltered || request.access.accessorId === anonymousId) return { headers, ...answer };
+    return { ...answer, headers: { ...headers, 'X-Consul-Results-Filtered-By-ACLs': 'true' } };
   }
 
   /**
    * Like `read`, with `toJson(rows)` as the body. Equal requests with equal rights share the encoded body, so `toJson` may use only the rows,
-   * the parameters of the request, its `access`, and `pending_status`. The order of `near` may be some seconds old.
+   * the parameters of the request, and `pending_status`. The order of `near` may be some seconds old.
    */
   async respond<Body>(
     request: ApiRequest,
@@ -77,15 +72,14 @@ export class CatalogReader {
     const isCached = isCacheable(request);
     const answer = await this.read(request, query, (found) => {
       // An empty list of checks gets a new index when its node or service is removed.
-      if (!isCached || !showsPart(request, query)) return isEmpty(found.rows) ? '' : undefined;
-      const makeValue = () => toJson(filterRows(request.access, query, found.rows));
+      if (!isCached || !showsPart(request, query, found)) return isEmpty(found.rows) ? '' : undefined;
       return this.#responses
-        .get(cacheKey(request), this.#versionOf(found), makeValue)
+        .get(cacheKey(request, found), this.#versionOf(found), () => toJson(found.rows))
         .then((body) => body.digest());
     });
     const { rows, headers } = answer;
     if (!isCached) return json(await toJson(rows), headers);
-    const key = cacheKey(request);
+    const key = cacheKey(request, answer);
     const version = this.#versionOf(answer);
     const isHit = request.has('cached') && this.#responses.has(key, version);
     const body = await this.#responses.get(key, version, () => toJson(rows));
@@ -93,9 +87,8 @@ export class CatalogReader {
   }
 
   /** Additional rows for the same response. Never blocks. */
-  async readMore(request: ApiRequest, query: CatalogQuery): Promise<CatalogAnswer> {
-    const answer = await this.#query(query, readOptions(request));
-    return { ...answer, rows: filterRows(request.access, query, answer.rows) };
+  readMore(request: ApiRequest, query: CatalogQuery): Promise<CatalogAnswer> {
+    return this.#table.query(request, query, readOptions(request));
   }
 
   /** `?dc=` */
@@ -111,60 +104,6 @@ export class CatalogReader {
   #versionOf({ logId, index }: CatalogAnswer): string {
     return `${logId} ${index} ${this.#context.config().pendingStatus}`;
   }
-
-  /** Equal queries of one turn of the event loop share one call. A later query needs its own, or it could miss a change before it. */
-  #query(query: CatalogQuery, { mode, maxStaleMs }: ReadOptions): Promise<CatalogAnswer> {
-    const turn = this.#turn ?? this.#startTurn();
-    const key = JSON.stringify([query, mode, maxStaleMs]);
-    const shared = turn.answers.get(key);
-    if (shared !== undefined) return shared;
-    const answer = turn.end.then(() => this.#context.rpc.call('catalog.query', { query, mode, maxStaleMs }));
-    turn.answers.set(key, answer);
-    return answer;
-  }
-
-  #startTurn() {
-    const end = new Promise<void>((resolve) => {
-      setImmediate(() => {
-        this.#turn = null;
-        resolve();
-      });
-    });
-    this.#turn = { end, answers: new Map() };
-    return this.#turn;
-  }
-
-  async #block(
-    request: ApiRequest,
-    query: CatalogQuery,
-    options: ReadOptions,
-    index: bigint,
-    digestOf: DigestOf | undefined,
-  ): Promise<CatalogAnswer> {
-    const { clock, random } = this.#context;
-    const endMs = clock.nowMs() + blockingWaitMs(request, random);
-    let indexBefore = 0;
-    let clientDigest: string | undefined;
-    let answer = await this.#query(query, options);
-    for (;;) {
-      const leftMs = endMs - clock.nowMs();
-      if (leftMs <= 0 || request.signal.aborted) return answer;
-      if (BigInt(answer.index) === index) clientDigest ??= await digestOf?.(answer);
-      if (BigInt(answer.index) > index) {
-        if (clientDigest === undefined) return answer;
-        // The token may have got the right to read the changed rows.
-        await request.renewAccess();
-        if (clientDigest !== (await digestOf?.(answer))) return answer;
-      }
-      // A stale read can be older than the last reported change: without a delay, it would be repeated all the time.
-      if (answer.index === indexBefore) await sleep(clock, Math.min(leftMs, repeatMs), request.signal);
-      indexBefore = answer.index;
-      const sent = await this.#waiters.waitForChange(query, answer.index, leftMs, request.signal);
-      // A change with a higher index than the leader's answer was committed during this request, so it may come from a follower.
-      const isUsable = sent?.knownLeader && options.mode !== 'consistent' && options.maxStaleMs === null;
-      answer = isUsable ? sent : await this.#query(query, options);
-    }
-  }
 }
 
 /** Parameters that do not change the body for the same index. */
@@ -177,10 +116,10 @@ const selectionParams = ['passing', 'tag', 'filter', 'node-meta'];
 const cachedParams: ReadonlySet<string> = new Set([...readParams, ...selectionParams, 'near']);
 
 /** Whether the response can stay the same although the rows of its query change. */
-function showsPart(request: ApiRequest, query: CatalogQuery): boolean {
+function showsPart(request: ApiRequest, query: CatalogQuery, { rights }: CatalogAnswer): boolean {
   if (selectionParams.some((name) => request.has(name))) return true;
   // Some clients take a new index of `catalog/services` as the sign that any instance has changed.
-  return query.of !== 'services' && !request.access.readsAll;
+  return query.of !== 'services' && rights !== allRows;
 }
 
 function isEmpty({ nodes, services, checks }: CatalogRows): boolean {
@@ -192,9 +131,10 @@ function isCacheable({ query }: ApiRequest): boolean {
   return [...query.keys()].every((name) => cachedParams.has(name));
 }
 
-function cacheKey({ path, query, access }: ApiRequest): string {
+/** With the rights that the server has applied: those that this agent knows of the token may be older. */
+function cacheKey({ path, query }: ApiRequest, { rights }: CatalogAnswer): string {
   // The decoded path can contain `?`.
-  let key = `${access.rightsKey} ${encodeURIComponent(path)}`;
+  let key = `${rights} ${encodeURIComponent(path)}`;
   for (const [name, value] of query) {
     if (readParams.has(name)) continue;
     key += `?${name}=${encodeURIComponent(value)}`;

@@ -1,5 +1,6 @@
 /** Rights for the services and checks of this host, as in Consul: a check of a service belongs to the service, all others to the node. */
-import { type Access, anonymousId } from '../../../proto/acl/access.ts';
+import { type Access, anonymousId, anonymousSecret } from '../../../proto/acl/access.ts';
+import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 
@@ -50,4 +51,10 @@ export function requireOwnerWrite(access: Access, { facts, local }: Context, ser
 /** A client with a token may remove something twice; the second time, its name is not known any more. */
 function refuseAnonymous(access: Access, id: string): void {
   if (access.accessorId === anonymousId) access.require('service:write', id);
+}
+
+/** An alias check reads other checks, so it keeps the token that registers it. No other check needs one. */
+export function withAliasToken({ token }: ApiRequest, check: CheckDefinition): CheckDefinition {
+  if (token === undefined || check.spec.type !== 'alias') return check;
+  return { ...check, token: token || anonymousSecret };
 }

@@ -21,9 +21,8 @@ export const cursorRoutes = defineRoutes(schemas, {
   'DELETE /v1/events/cursors/{cursor}': { access: 'event:write', handler: remove },
 });
 
-async function list({ access }: ApiRequest, context: RouteContext): Promise<ApiResponse<Cursor[]>> {
-  const readable = (await cursorsOf(context)).filter(({ name }) => access.allows('event:read', name));
-  return json(readable.map(cursorJson));
+async function list(_request: ApiRequest, context: RouteContext): Promise<ApiResponse<Cursor[]>> {
+  return json((await cursorsOf(context)).map(cursorJson));
 }
 
 async function cursorsOf({ rpc }: RouteContext): Promise<readonly CursorStatus[]> {

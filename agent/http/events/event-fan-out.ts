@@ -3,12 +3,15 @@
  * one write. A subscriber whose socket is full detaches and reads the event log itself until it has caught up again, so no events
  * are kept here for slow subscribers.
  */
+
+import { LRUCache } from 'lru-cache';
 import { isExpected } from '../../../proto/errors.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import type { Clock, Timer } from '../../../proto/host.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
 import { positionOf } from '../../../proto/schema/stream-position.ts';
+import { withToken } from '../../acl/with-token.ts';
 import { followEvents } from '../../server-client/event-feed.ts';
 import { EventBatch } from './event-encoding.ts';
 
@@ -18,6 +21,8 @@ const batchRecordsMax = 1_000;
 /** The feed stays open for this long after the last subscriber has detached: subscribers often reconnect. */
 const lingerMs = 2_000;
 const tickMs = 1_000;
+/** The feed of a token that is dropped beyond this number continues for the subscribers that it has. */
+const tokensMax = 1_000;
 
 export interface FanOutTarget {
   /** Offset up to which everything was sent or filtered out. */
@@ -28,6 +33,19 @@ export interface FanOutTarget {
   onDetached(feedFailed: boolean): void;
   /** Called every second. */
   onTick(nowMs: number): void;
+}
+
+/**
+ * One feed for each token, which the servers filter. Tokens with equal rights do not share one: if one of them lost a right, the
+ * subscribers of the others would miss events.
+ */
+export function fanOutsByToken(rpc: Rpc, clock: Clock): (token: string | undefined) => EventFanOut {
+  const withoutAcl = new EventFanOut(rpc, clock);
+  const byToken = new LRUCache<string, EventFanOut>({
+    max: tokensMax,
+    memoMethod: (token) => new EventFanOut(withToken(rpc, token), clock),
+  });
+  return (token) => (token === undefined ? withoutAcl : byToken.memo(token));
 }
 
 export class EventFanOut {

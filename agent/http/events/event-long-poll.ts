@@ -1,17 +1,6 @@
-/**
- * `GET /v1/events?after=N&wait=5m`: a page of events after offset N. With `wait`, the request blocks until there is an event.
- * `X-Rollcall-Offset` is the `after` of the next request, also when no event matched the filter.
- *
- * A JSON list cannot contain a gap: the page ends before it, and the next request gets status 410 and the offset after the gap.
- * With `Accept: application/x-ndjson` the page has the records of the stream, one per line: events, gaps, and a position at the end.
- */
-import type { Access } from '../../../proto/acl/access.ts';
-import { canReadEvent } from '../../../proto/acl/event-access.ts';
+import { requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import { compileEventFilter, everyEvent, needsCatalog } from '../../../proto/filter/event-filter.ts';
-import { TimeSlices } from '../../../proto/filter/time-slices.ts';
 import type { EventFilter } from '../../../proto/rpc.ts';
-import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { HealthEvent, StreamNotice } from '../../../proto/schema/event.ts';
 import { positionOf } from '../../../proto/schema/stream-position.ts';
 import { eventLogStatus, followEvents } from '../../server-client/event-feed.ts';
@@ -43,7 +32,7 @@ interface PageRequest {
   readonly lastOffset: number;
   readonly limit: number;
   readonly waitMs: number;
-  readonly matches: (event: HealthEvent) => boolean;
+  readonly filter: EventFilter;
   /** Gaps are records of the page; otherwise the page ends before a gap. */
   readonly withGaps: boolean;
 }
@@ -52,6 +41,8 @@ export async function pollEvents(
   request: ApiRequest,
   context: RouteContext,
 ): Promise<ApiResponse<readonly HealthEvent[]>> {
+  // The servers check this too, but a request that does not wait may end before they answer.
+  requireEventRead(request.access);
   const status = await eventLogStatus(context.rpc);
   const { logId, lastOffset } = status;
   try {
@@ -69,7 +60,7 @@ export async function pollEvents(
       limit: Math.min(pageEventsMax, request.count('limit', 1) ?? pageEventsMax),
       // This server may be behind: only the leader knows whether an offset does not exist yet.
       waitMs: start > lastOffset ? Math.max(futureOffsetTimeoutMs, waitMs) : waitMs,
-      matches: await compileWithCatalog(filter, request.access, context),
+      filter,
       withGaps: isLines,
     });
     // Rejects if the token was deleted during the wait.
@@ -83,7 +74,8 @@ export async function pollEvents(
     const lines = [...records, { Position: position }].map((record) => textOf(record, 'lines'));
     return text(200, lines.join(''), { 'Content-Type': 'application/x-ndjson', ...headers });
   } catch (error) {
-    if (!isExpected(error) || error.status >= 500) throw error;
+    // A client that was refused must not get an offset after the events that it has missed.
+    if (!isExpected(error) || error.status >= 500 || error.status === 403) throw error;
     const { first = lastOffset + 1 } = (error.data ?? {}) as { first?: number };
     return text(error.status, error.message, positionHeaders(logId, first - 1));
   }
@@ -95,14 +87,13 @@ interface Page {
   readonly position: number;
 }
 
-/** Reads all events and filters them here, so that the position advances when few events match. */
+/** The servers filter the events, and report the position after those that they skip. */
 async function readPage(context: HttpContext, signal: AbortSignal, request: PageRequest): Promise<Page> {
   const { rpc, clock } = context;
-  const { after, logId, lastOffset, waitMs } = request;
+  const { after, logId, lastOffset, waitMs, filter } = request;
   const records: Array<HealthEvent | GapNotice> = [];
   let events = 0;
   let position = after;
-  const slices = new TimeSlices(clock);
   const abort = new AbortController();
   const stop = () => abort.abort();
   signal.addEventListener('abort', stop, { once: true });
@@ -113,7 +104,7 @@ async function readPage(context: HttpContext, signal: AbortSignal, request: Page
   ];
   const ports = { clock, signal: abort.signal };
   try {
-    for await (const record of followEvents(rpc, { after, logId, filter: everyEvent }, ports)) {
+    for await (const record of followEvents(rpc, { after, logId, filter, positions: true }, ports)) {
       if ('Error' in record) throw new ExpectedError('CONNECTION_LOST', record.Error.Message);
       if ('Gap' in record && !isTrimmedStart(after, record)) {
         if (request.withGaps) records.push(record);
@@ -121,11 +112,10 @@ async function readPage(context: HttpContext, signal: AbortSignal, request: Page
         else throw trimmed(record);
       }
       position = positionOf(record, position);
-      if ('Offset' in record && slices.run(() => request.matches(record))) {
+      if ('Offset' in record) {
         records.push(record);
         events += 1;
       }
-      await slices.next();
       if (events >= request.limit || abort.signal.aborted) break;
       if (position < lastOffset) continue;
       if (clock.nowMs() >= endMs) break;
@@ -142,26 +132,4 @@ function trimmed({ Gap: { From, To } }: GapNotice): ExpectedError {
   const first = To + 1;
   const message = `event ${From} is no longer stored; the oldest available event is ${first}`;
   return new ExpectedError('OFFSET_TRIMMED', message, { data: { first } });
-}
-
-/** Reads the services and checks of the catalog if the filter or the rights of the token need them. */
-async function compileWithCatalog(
-  filter: EventFilter,
-  access: Access,
-  { rpc }: HttpContext,
-): Promise<(event: HealthEvent) => boolean> {
-  if (!needsCatalog(filter) && access.readsAll) return compileEventFilter(filter, () => undefined);
-  const read = async (of: 'services' | 'checks') => {
-    const { rows } = await rpc.call('catalog.query', { query: { of }, mode: 'stale', maxStaleMs: null });
-    return rows;
-  };
-  const { services } = await read('services');
-  const checks = filter.labels?.length ? (await read('checks')).checks : [];
-  const serviceRows = new Map(services.map((row) => [JSON.stringify([row.node, row.id]), row]));
-  const checkRows = new Map(checks.map((row) => [JSON.stringify([row.node, row.id]), row]));
-  const serviceOf = (node: string, id: string) => serviceRows.get(JSON.stringify([node, id]));
-  const matches = compileEventFilter(filter, serviceOf, (node, id) =>
-    labelsOf(checkRows.get(JSON.stringify([node, id]))),
-  );
-  return access.readsAll ? matches : (event) => matches(event) && canReadEvent(access, event);
 }

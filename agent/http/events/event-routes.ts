@@ -1,5 +1,4 @@
 /** `/v1/events…`: the event log, and a snapshot of the catalog to start from. */
-import { filterRows } from '../../acl/filter-rows.ts';
 import { readHeaders, readOptions } from '../consul/blocking-query.ts';
 import { shapeCatalogService, shapeCheck, shapeNode } from '../consul/json-shapes.ts';
 import type { ApiRequest } from '../request.ts';
@@ -24,8 +23,7 @@ async function snapshot(
 ): Promise<ApiResponse<ApiSnapshot>> {
   const { mode, maxStaleMs } = readOptions(request);
   const query = { of: 'all' } as const;
-  const { rows: allRows, ...metadata } = await rpc.call('catalog.query', { query, mode, maxStaleMs });
-  const rows = filterRows(request.access, query, allRows);
+  const { rows, ...metadata } = await rpc.call('catalog.query', { query, mode, maxStaleMs });
   const nodes = new Map(rows.nodes.map((row) => [row.name, row]));
   const body = {
     Offset: metadata.offset,

@@ -2,6 +2,8 @@
  * `/v1/events/stream`: events as they happen, as server-sent events or as JSON lines. A wrong request gets an error status. After
  * the stream has started, an error is its last record.
  */
+
+import { requireEventRead } from '../../../proto/acl/event-access.ts';
 import { eventLogStatus, followEvents } from '../../server-client/event-feed.ts';
 import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
@@ -23,19 +25,22 @@ export async function streamEvents(request: ApiRequest, context: RouteContext): 
     // The client learns at once that the request was accepted, even if no event happens.
     if (form === 'lines') response.flushHeaders();
     else response.write(`retry: ${reconnectMs}\n\n`);
-    await new EventSubscriber(context, new TextSink(response, form), start, signal).run();
+    const { rpc, clock } = context;
+    const fanOut = context.fanOutOf(request.token);
+    await new EventSubscriber({ rpc, clock, fanOut }, new TextSink(response, form), start, signal).run();
   });
 }
 
-/** Rejects if the request is wrong (BAD_REQUEST, OFFSET_TRIMMED, OFFSET_FUTURE) or if there are no servers. */
+/** Rejects if the request is wrong (BAD_REQUEST, PERMISSION_DENIED, OFFSET_TRIMMED, OFFSET_FUTURE) or if there are no servers. */
 export async function startSubscription(
   request: ApiRequest,
   { rpc, clock }: HttpContext,
   signal: AbortSignal,
 ): Promise<SubscriberStart> {
   const { access } = request;
-  const parsed = { ...parseEventRequest(request), checksToken: !access.readsAll };
-  // Only one subscriber can read with a cursor, so reading with it disturbs the others.
+  const parsed = parseEventRequest(request);
+  // The servers check both again, but then the response has status 200 already.
+  requireEventRead(access);
   if (parsed.cursor !== undefined) access.require('event:write', parsed.cursor);
   const status = await eventLogStatus(rpc);
   const { logId, lastOffset } = status;
@@ -46,8 +51,7 @@ export async function startSubscription(
     const { cursors } = await rpc.call('cursor.list', {});
     position = cursors.find(({ name }) => name === cursor)?.offset ?? lastOffset;
   }
-  const recheck = access.isUnrestricted ? null : () => request.renewAccess().then(() => request.access);
-  const start = { request: resolved, position, lastOffset, logId, recheck };
+  const start = { request: resolved, position, lastOffset, logId };
   if (after !== null && after > lastOffset) await rejectIfFuture(start, { rpc, clock }, signal);
   return start;
 }

@@ -1,12 +1,3 @@
-/**
- * One subscriber of the event log: its position, its filter and its socket. It reads the log with a feed of its own until it has caught
- * up, then attaches to the shared feed, and detaches when its socket is full:
- *
- *     catching up ──has caught up──▶ attached
- *          ▲                            │ socket full, or the shared feed failed
- *          └──────── socket drained ◀───┘
- */
-import type { Access } from '../../../proto/acl/access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter, needsCatalog } from '../../../proto/filter/event-filter.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
@@ -14,14 +5,12 @@ import { positionOf } from '../../../proto/schema/stream-position.ts';
 import { type EventStreamRequest, followEvents } from '../../server-client/event-feed.ts';
 import type { RouteContext } from '../route.ts';
 import type { EventBatch } from './event-encoding.ts';
-import type { FanOutTarget } from './event-fan-out.ts';
+import type { EventFanOut, FanOutTarget } from './event-fan-out.ts';
 import { isTrimmedStart } from './event-request.ts';
 import type { EventSink } from './event-sinks.ts';
 
 /** When nothing was sent for this long, the position is sent: the client sees that the connection works. */
 export const keepaliveMs = 15_000;
-/** So often, the rights of an attached subscriber are read again. */
-const recheckMs = 30_000;
 /** After this number of events that the filter skipped, the position is sent. */
 const skippedMax = 1_000;
 
@@ -32,11 +21,9 @@ export interface SubscriberStart {
   /** Last offset of the log when the request arrived. */
   readonly lastOffset: number;
   readonly logId: string;
-  /** Reads the rights of the client again; null while access control is off. */
-  readonly recheck: (() => Promise<Access>) | null;
 }
 
-type SubscriberContext = Pick<RouteContext, 'rpc' | 'clock' | 'fanOut'>;
+type SubscriberContext = Pick<RouteContext, 'rpc' | 'clock'> & { readonly fanOut: EventFanOut };
 
 export class EventSubscriber implements FanOutTarget {
   readonly #context: SubscriberContext;
@@ -44,7 +31,7 @@ export class EventSubscriber implements FanOutTarget {
   readonly #start: SubscriberStart;
   readonly #signal: AbortSignal;
   readonly #wantsAll: boolean;
-  /** Null if the servers have to filter (by tags, labels, services, or the rights of a token) or deliver (a cursor): it never attaches. */
+  /** Null if the servers have to filter (by tags or labels) or deliver (a cursor): it never attaches. */
   readonly #matches: ((event: HealthEvent) => boolean) | null;
   /** Where its own feed starts. Null: at the cursor, which the servers know. */
   #after: number | null;
@@ -54,12 +41,9 @@ export class EventSubscriber implements FanOutTarget {
   /** After a failure of the shared feed, its own feed has to deliver something before it attaches again. */
   #feedFailed = false;
   #onDetached: () => void = () => {};
-  #recheckedMs: number;
-  /** The token does not allow to read everything any more. */
-  #isRevoked = false;
 
   constructor(context: SubscriberContext, sink: EventSink, start: SubscriberStart, signal: AbortSignal) {
-    const { filter, cursor, after, checksToken = false } = start.request;
+    const { filter, cursor, after } = start.request;
     this.#context = context;
     this.#sink = sink;
     this.#start = start;
@@ -67,10 +51,9 @@ export class EventSubscriber implements FanOutTarget {
     this.#position = start.position;
     this.#after = cursor === undefined ? start.position : after;
     this.#wantsAll = Object.values(filter).every((part) => part.length === 0);
-    const canAttach = !checksToken && cursor === undefined && !needsCatalog(filter);
+    const canAttach = cursor === undefined && !needsCatalog(filter);
     this.#matches = canAttach ? compileEventFilter(filter, () => undefined) : null;
     this.#sentMs = context.clock.nowMs();
-    this.#recheckedMs = this.#sentMs;
   }
 
   get position(): number {
@@ -86,13 +69,12 @@ export class EventSubscriber implements FanOutTarget {
       // A client without an offset learns its start position, so that it can resume there.
       if (request.after === null && request.cursor === undefined) this.#send({ Position: this.#position });
       let isOver = false;
-      while (!isOver && !this.#signal.aborted && !this.#isRevoked) {
+      while (!isOver && !this.#signal.aborted) {
         if (!this.#feedFailed && this.#isNearEnd() && fanOut.attach(this, logId)) await this.#untilDetached();
         else isOver = await this.#catchUp();
         await this.#sink.drained();
       }
       if (this.#signal.aborted) this.#send(errorRecord(new ExpectedError('STOPPING')));
-      else if (this.#isRevoked) this.#send(errorRecord(new ExpectedError('PERMISSION_DENIED')));
     } catch (error) {
       if (!isExpected(error)) throw error;
       this.#send(errorRecord(error));
@@ -120,24 +102,7 @@ export class EventSubscriber implements FanOutTarget {
   }
 
   onTick(nowMs: number): void {
-    const { recheck } = this.#start;
-    if (recheck !== null && nowMs - this.#recheckedMs >= recheckMs) {
-      this.#recheckedMs = nowMs;
-      void this.#recheck(recheck);
-    }
     if (nowMs - this.#sentMs >= keepaliveMs && this.#sink.hasRoom) this.#send({ Position: this.#position });
-  }
-
-  /** Own feeds do not need it: the servers check each of their events. */
-  async #recheck(recheck: () => Promise<Access>): Promise<void> {
-    try {
-      if (this.#matches === null || (await recheck()).readsAll) return;
-    } catch (error) {
-      if (!isExpected(error)) throw error;
-      if (error.status === 500) return;
-    }
-    this.#isRevoked = true;
-    this.#onDetached();
   }
 
   #isNearEnd(): boolean {
@@ -160,8 +125,7 @@ export class EventSubscriber implements FanOutTarget {
     const { rpc, clock, fanOut } = this.#context;
     const { request, logId } = this.#start;
     const ports = { clock, signal: this.#signal, retryFromStart: true };
-    // A token that may read everything now can be deleted later.
-    const own = { ...request, after: this.#after, logId, checksToken: this.#start.recheck !== null };
+    const own = { ...request, after: this.#after, logId };
     for await (const record of followEvents(rpc, own, ports)) {
       const hasRoom = isTrimmedStart(request.after, record) ? this.#skip(record) : this.#send(record);
       if ('Error' in record) return true;
@@ -175,8 +139,9 @@ export class EventSubscriber implements FanOutTarget {
 
   /** A record of the shared feed. It may be older than this subscriber's position. */
   #receive(record: StreamRecord): boolean {
-    // Positions of the shared feed are its keepalives; `onTick` sends those of this subscriber.
-    if ('Position' in record || positionOf(record, 0) <= this.#position) return true;
+    if (positionOf(record, 0) <= this.#position) return true;
+    // The servers have skipped events that the token may not read. `onTick` sends the position.
+    if ('Position' in record) return this.#skip(record);
     return 'Offset' in record && !this.#matches!(record) ? this.#skip(record) : this.#send(record);
   }
 

@@ -4,11 +4,11 @@ import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
-import { accessOf, forClient, secretOf } from '../access/authorize.ts';
+import { authenticate, forClient } from '../access/authorize.ts';
 import { deniedReason } from '../access/blocked-requests.ts';
 import { otherSiteReason } from '../access/browser-check.ts';
 import { readOnlyReason } from '../access/read-only.ts';
-import { ApiRequest, decodePath, parseTarget } from '../request.ts';
+import { decodePath, parseTarget } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 import { MessageSink } from './event-sinks.ts';
 import { startSubscription } from './event-stream.ts';
@@ -65,18 +65,22 @@ async function serve(
     (readOnly ? readOnlyReason('GET', path, query) : null);
   if (denied !== null) throw new ExpectedError('BAD_REQUEST', denied, { status: 403 });
   const { headers } = request;
-  const secret = secretOf({ query, headers });
-  const findAccess = () => accessOf(context, secret);
-  const parts = { query, headers, makeSignal: () => signal, access: await findAccess(), findAccess };
-  const client = forClient(context, secret);
-  const start = await startSubscription(new ApiRequest(parts), client, signal);
+  const apiRequest = await authenticate(context, { query, headers, makeSignal: () => signal });
+  const client = forClient(context, apiRequest);
+  const start = await startSubscription(apiRequest, client, signal);
   const server = await webSocketServer();
   const webSocket = await new Promise<WebSocket>((resolve) => {
     server.handleUpgrade(request, socket, head, resolve);
   });
   webSocket.on('error', () => webSocket.terminate());
   webSocket.on('message', () => webSocket.close(1008, 'this WebSocket accepts no messages'));
-  await new EventSubscriber(client, new MessageSink(webSocket), start, signal).run();
+  const fanOut = context.fanOutOf(apiRequest.token);
+  await new EventSubscriber(
+    { rpc: client.rpc, clock: context.clock, fanOut },
+    new MessageSink(webSocket),
+    start,
+    signal,
+  ).run();
 }
 
 function reject(socket: Duplex, { status, code, message }: ExpectedError): void {

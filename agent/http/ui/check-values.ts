@@ -1,7 +1,8 @@
 /** `/v1/health/values/NODE?check=ID`: what a check has measured within the last day. Only the agent that runs the check has these values. */
+
+import { requireCheckRead } from '../../../proto/acl/check-access.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { ValueSeries } from '../../../proto/rpc.ts';
-import { requireCheckRead } from '../../acl/require-check-read.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -22,7 +23,11 @@ async function values(
   const check = request.get('check');
   if (check === '')
     throw new ExpectedError('BAD_REQUEST', 'Missing check: it is the id of a check of the node');
-  await requireCheckRead(request.access, rpc, node, check);
+  // The servers decide about the checks of other nodes.
+  if (node === facts.node) {
+    const own = local.checks().find(({ id }) => id === check);
+    requireCheckRead(request.access, node, own);
+  }
   const found =
     node === facts.node ? local.values.of(check) : (await rpc.call('agent.values', { node, check })).values;
   return json({ Node: node, Check: check, Values: found.map(valueJson) });

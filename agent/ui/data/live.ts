@@ -140,12 +140,16 @@ export async function startLive(): Promise<void> {
   for (;;) {
     try {
       const position = await load();
-      // The stream starts at the snapshot, so it skips the events since the previous stream.
-      await loadRecent();
-      await followFrom(position);
+      // A token that may read nothing is refused the events, and the page asks for another one already.
+      if (!isUnreadable.peek()) {
+        // The stream starts at the snapshot, so it skips the events since the previous stream.
+        await loadRecent();
+        await followFrom(position);
+        continue;
+      }
     } catch (error) {
       loadError.value = error instanceof Error ? error.message : String(error);
-      await new Promise((resolve) => setTimeout(resolve, retryMs));
     }
+    await new Promise((resolve) => setTimeout(resolve, retryMs));
   }
 }

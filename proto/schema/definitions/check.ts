@@ -27,7 +27,7 @@ const commonKeys = {
   token: z
     .string()
     .optional()
-    .describe("Accepted for Consul's files; the agent writes with `acl.tokens.agent`."),
+    .describe('The token with which an alias check reads; default: that of its service or of the agent.'),
   status: z
     .enum(['passing', 'warning', 'critical'])
     .optional()

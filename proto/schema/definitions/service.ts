@@ -63,7 +63,7 @@ export const serviceInput = z
     token: z
       .string()
       .optional()
-      .describe("Accepted for Consul's files; the agent writes with `acl.tokens.agent`."),
+      .describe('The token with which its alias checks read. The agent writes with `acl.tokens.agent`.'),
     connect: ignored,
     proxy: ignored,
     proxy_destination: ignored,

@@ -2,13 +2,8 @@
 import { z } from 'zod';
 import type { CheckRow, NodeRow, ServiceRow } from '../catalog.ts';
 import { catalogCommand } from '../command.ts';
-import { call, stream } from './wire.ts';
-
-const readMode = z.enum(['default', 'consistent', 'stale']);
-/**
- * Consistency of a read: from a leader with a lease, from a leader confirmed by a quorum, or from any server.
- */
-export type ReadMode = z.infer<typeof readMode>;
+import { type ReadAnswer, readWire } from './read.ts';
+import { call } from './wire.ts';
 
 const anyQuery = z.object({ withNodes: z.boolean().optional() });
 const catalogQuery = z.union([
@@ -33,31 +28,13 @@ export interface CatalogRows {
   readonly checks: readonly CheckRow[];
 }
 
-/** Metadata of a catalog read. */
-export interface ReadMetadata {
-  /** Consul's X-Consul-Index: index of the last change of the result, at least 1. */
-  readonly index: number;
-  /** Offset of the last event that the result includes. */
-  readonly offset: number;
-  readonly logId: string;
-  readonly knownLeader: boolean;
-  /** Milliseconds since the server last heard from the leader; 0 on the leader. */
-  readonly lastContactMs: number;
-}
-
-export type CatalogAnswer = ReadMetadata & { rows: CatalogRows };
+export type CatalogAnswer = ReadAnswer<CatalogRows>;
 
 const idempotencyKey = z.object({ client: z.string().max(256), key: z.string().min(1).max(256) });
 /** Idempotency key of an HTTP write. */
 export type IdempotencyKey = Readonly<z.infer<typeof idempotencyKey>>;
 
-const queryParams = z.compile(
-  z.object({
-    query: catalogQuery,
-    mode: readMode,
-    maxStaleMs: z.number().nonnegative().nullable(),
-  }),
-);
+const read = readWire<CatalogQuery, CatalogRows>(catalogQuery);
 
 const writeParams = z.compile(
   z.object({
@@ -67,18 +44,11 @@ const writeParams = z.compile(
 );
 
 export const catalogRpc = {
-  'catalog.query': call(queryParams).returns<CatalogAnswer>(),
+  'catalog.query': read.query,
+  'catalog.indexes': read.indexes,
   /**
    * Writes for external nodes (`catalog.register`, `catalog.deregister`) and operator commands (`node.left`,
    * `node.reap`).
    */
   'catalog.write': call(writeParams).returns<{ index: number; offset: number }>(),
-  /**
-   * Returns the index of a query's result (`ReadMetadata.index`) whenever it is higher than `after` and than all
-   * indexes before. A small result is included as `answer`. Ends with NO_LEADER when the server has lost the leader.
-   */
-  'catalog.indexes': stream(z.object({ query: catalogQuery, after: z.number().int().nonnegative() })).yields<{
-    index: number;
-    answer?: CatalogAnswer;
-  }>(),
 };

@@ -30,8 +30,8 @@ const readParams = z.object({
    * time reads with a cursor: a second one waits until the first has disconnected or has not read anything for 10 s.
    */
   cursor: cursorName.optional(),
-  /** Only events that the token of the call may read. */
-  checksToken: z.boolean().optional(),
+  /** Send the position each time the stream has skipped the newest event. Default: only now and then. */
+  positions: z.boolean().optional(),
   /** The subscriber acknowledges events. If it has not acknowledged what it got for 10 s, the next one may read. */
   confirms: z.boolean().optional(),
 });

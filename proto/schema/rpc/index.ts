@@ -11,5 +11,6 @@ export * from './node-claim.ts';
 export * from './notify.ts';
 export * from './operator.ts';
 export * from './outages.ts';
+export * from './read.ts';
 export * from './silences.ts';
 export * from './snapshots.ts';

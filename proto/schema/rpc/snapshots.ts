@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { SnapshotMeta } from '../../raft.ts';
 import { restoreId, someBytes } from '../command.ts';
-import type { ReadMetadata } from './catalog.ts';
+import type { ReadMetadata } from './read.ts';
 import { call, type Nothing, stream } from './wire.ts';
 
 const restoreParams = z.discriminatedUnion('step', [

@@ -6,6 +6,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { agentRpc } from '../../../proto/schema/rpc/agents.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
+import { requireChecksRead } from './check-access.ts';
 import { consensusOf } from './context.ts';
 
 type AgentMethod = 'agent.output' | 'agent.values' | 'agent.run' | 'agent.maintenance';
@@ -19,13 +20,13 @@ const detourMs = 500;
 
 export const agentMethods = defineMethods(agentRpc, {
   'agent.output': {
-    access: 'anyone',
+    access: ({ node, checks }, request) => requireChecksRead(node, checks, request),
     runsOn: 'any',
     idempotency: 'read',
     handle: (params, request) => askAgent('agent.output', params, request),
   },
   'agent.values': {
-    access: 'anyone',
+    access: ({ node, check }, request) => requireChecksRead(node, [check], request),
     runsOn: 'any',
     idempotency: 'read',
     handle: (params, request) => askAgent('agent.values', params, request),

@@ -23,8 +23,12 @@ export const cursorMethods = defineMethods(cursorRpc, {
     },
   },
   'cursor.list': {
-    access: 'anyone',
+    access: 'filtered',
     ...leaderRead,
-    handle: (_, { context }) => ({ cursors: leaderTasksOf(context).cursors.list() }),
+    handle: (_, { context, caller }) => {
+      const access = caller.access();
+      const cursors = leaderTasksOf(context).cursors.list();
+      return { cursors: cursors.filter(({ name }) => access.allows('event:read', name)) };
+    },
   },
 });

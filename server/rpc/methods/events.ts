@@ -1,5 +1,5 @@
 /** Subscriptions to the event log over RPC. */
-import { canReadEvent } from '../../../proto/acl/event-access.ts';
+import { canReadEvent, requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import type { RpcStreams } from '../../../proto/rpc.ts';
@@ -14,6 +14,7 @@ import { fetchFromPeers } from '../../events/backfill.ts';
 import { type SubscriptionItem, subscribe } from '../../events/subscription.ts';
 import type { Caller } from '../caller.ts';
 import { defineMethods } from '../method.ts';
+import { requireChecksRead } from './check-access.ts';
 import { leaderTasksOf, type MethodContext, untilStopped } from './context.ts';
 
 type Read = RpcStreams['events.read'];
@@ -21,19 +22,24 @@ type ReadParams = Read['params'];
 
 export const eventMethods = defineMethods(eventRpc, {
   'events.read': {
-    access: 'anyone',
+    access: ({ cursor }, { caller }) => {
+      requireEventRead(caller.access());
+      // Reading creates the cursor, and keeps other subscribers from using it.
+      if (cursor !== undefined) caller.access().require('event:write', cursor);
+    },
     runsOn: ({ cursor }) => (cursor === undefined ? 'any' : 'leader'),
     handle: (params, { context, consensus, caller }, signal) =>
       untilStopped(context, signal, (ended) => readUntil(context, consensus, params, caller, ended)),
   },
   'events.history': {
-    access: 'anyone',
+    access: ({ node, check }, request) => requireChecksRead(node, check === '' ? [] : [check], request),
     runsOn: 'any',
     idempotency: 'read',
-    handle: (query, { consensus }) => consensus.history.read(query),
+    handle: (query, { consensus, caller }) => consensus.history.read(query, caller.access()),
   },
   'events.serviceHistory': {
-    access: 'anyone',
+    // The answer names no nodes.
+    access: ({ name }, { caller }) => caller.access().require('service:read', name),
     runsOn: 'any',
     idempotency: 'read',
     handle: ({ name, sinceMs }, { consensus }) => consensus.history.readService(name, sinceMs),
@@ -61,7 +67,7 @@ async function* readUntil(
 function subscribeHere(
   context: MethodContext,
   consensus: Consensus,
-  { after, logId, filter, checksToken }: ReadParams,
+  { after, logId, filter, positions = false }: ReadParams,
   caller: Caller,
   signal: AbortSignal,
 ): AsyncGenerator<SubscriptionItem, void, undefined> {
@@ -69,11 +75,13 @@ function subscribeHere(
   const isWanted = compileEventFilter(filter, serviceOf, (node, check) =>
     labelsOf(consensus.fsm.state.catalog.check(node, check)),
   );
-  const access = checksToken ? caller.access : undefined;
-  const matches =
-    access === undefined
-      ? isWanted
-      : (event: HealthEvent) => isWanted(event) && canReadEvent(access(), event);
+  const matches = (event: HealthEvent) => {
+    const access = caller.access();
+    if (canReadEvent(access, event)) return isWanted(event);
+    // A token that has lost its rights must not move past the event.
+    requireEventRead(access);
+    return false;
+  };
   const ports = {
     source: consensus.events,
     clock: context.clock,
@@ -82,7 +90,7 @@ function subscribeHere(
     fetchFromPeers: (from: number, until: AbortSignal) =>
       fetchFromPeers(context, { after: from, logId: consensus.events.logId }, until),
   };
-  return subscribe(ports, { after, logId, matches }, signal);
+  return subscribe(ports, { after, logId, matches, positions }, signal);
 }
 
 function recordOf(item: SubscriptionItem): Read['item'] {

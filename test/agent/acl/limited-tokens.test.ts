@@ -2,6 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { until } from '../../e2e/agents.ts';
@@ -135,4 +137,120 @@ test('DNS does not answer from its cache after its token was deleted', async () 
   await untilAnswer('127.0.0.1');
   await token.remove();
   await untilAnswer('ESERVFAIL');
+});
+
+test.each(['', '?after=0&wait=1s', '/stream?after=0', '/local', '/local/stream'])(
+  '/v1/events%s refuses a caller that may read no events, and gives it no offset',
+  async (path) => {
+    const { secret } = await createToken('service_prefix "" { policy = "read" }');
+    for (const token of ['', secret]) {
+      const response = await fetch(`${harness.url}/v1/events${path}`, {
+        headers: { 'X-Consul-Token': token },
+      });
+      await response.body?.cancel();
+      expect([response.status, response.headers.get('X-Rollcall-Offset')]).toEqual([403, null]);
+    }
+  },
+);
+
+test('a WebSocket is refused for a caller that may read no events', async () => {
+  await expect(once(new WebSocket(`${harness.url}/v1/events/stream`), 'open')).rejects.toThrow('403');
+});
+
+test('a denied service with another id is hidden in the log, the shared feed and the local events', async () => {
+  const { secret } = await createToken(`${readAll}service "bonus" { policy = "deny" }`);
+  const streams = [];
+  for (const token of [root, secret])
+    streams.push(await fetch(`${harness.url}/v1/events/stream?token=${token}`));
+  await change('/v1/agent/service/register', { ID: 'b-1', Name: 'bonus', Check: { TTL: '1h' } });
+  await change('/v1/agent/check/fail/service:b-1');
+  await change('/v1/agent/service/deregister/b-1');
+  await register('visible');
+  for (const path of ['/v1/events?after=0', '/v1/events/local']) {
+    await until(`${path} has the event`, async () =>
+      (await get(path, root)).text.includes('"ServiceName":"bonus"'),
+    );
+    const { status, text } = await get(path, secret);
+    expect([status, text.includes('"b-1"')]).toEqual([200, false]);
+  }
+  const seen = [];
+  for (const { body } of streams) {
+    let text = '';
+    for await (const chunk of body!.pipeThrough(new TextDecoderStream())) {
+      text += chunk;
+      if (text.includes('visible')) break;
+    }
+    seen.push(text.includes('bonus'));
+  }
+  expect(seen).toEqual([true, false]);
+});
+
+test('the metrics of the leader count all nodes, also for a token that may read none', async () => {
+  const { text } = await get('/metrics', (await createToken(readAgent)).secret);
+  expect(text).toContain('rollcall_nodes{state="alive"} 1');
+});
+
+test('DNS on a server answers with the rights of its token, not those of the server', async () => {
+  const { secret } = await createToken(`${readAll}service "payroll" { policy = "deny" }`);
+  await change('/v1/agent/token/dns', { Token: secret });
+  const resolver = new Resolver();
+  resolver.setServers([`127.0.0.1:${harness.dnsPort}`]);
+  expect(await resolver.resolve4('web-1.node.consul')).toEqual(['127.0.0.1']);
+  await expect(resolver.resolve4('payroll.service.consul')).rejects.toThrow('ENOTFOUND');
+});
+
+test('an alias reads with the token that registered it, also after a restart, and never shows that token', async () => {
+  const fail = async (Output: string) => {
+    await change('/v1/agent/check/pass/service:payroll');
+    await change('/v1/agent/check/update/service:payroll', { Status: 'warning', Output });
+    const Check = { CheckID: 'c', Name: 'c', ServiceID: 'payroll', Status: 'warning', Output };
+    await change('/v1/catalog/register', {
+      Node: 'db-1',
+      Address: '192.0.2.1',
+      Service: { Service: 'payroll' },
+      Check,
+    });
+  };
+  const secrets: string[] = [];
+  for (const [Name, rules] of Object.entries({ denied: readNodes, allowed: readAll })) {
+    const { secret } = await createToken(`${rules}service "${Name}" { policy = "write" }`);
+    secrets.push(secret);
+    const Check = { CheckID: `${Name}-near`, AliasService: 'payroll' };
+    await harness.request('PUT', `/v1/agent/service/register?token=${secret}`, { Name, Check });
+    const far = { Name: `${Name}-far`, ServiceID: Name, AliasNode: 'db-1', AliasService: 'payroll' };
+    await harness.request('PUT', `/v1/agent/check/register?token=${secret}`, far);
+  }
+  const expectAliases = async (output: string) => {
+    await fail(output);
+    const checks = async () => {
+      for (const name of ['denied', 'allowed']) await change(`/v1/agent/check/run/${name}-far`);
+      return (await get('/v1/agent/checks', root)).json();
+    };
+    const denied = { Status: 'critical', Output: expect.stringContaining("lacks permission 'service:read'") };
+    const allowed = { Status: 'warning', Output: expect.stringContaining(output) };
+    await expect.poll(checks, { timeout: 20_000 }).toMatchObject({
+      'denied-near': denied,
+      'denied-far': denied,
+      'allowed-near': allowed,
+      'allowed-far': allowed,
+    });
+  };
+  await expectAliases('salary 1');
+  await harness.stop();
+  await harness.start();
+  await untilInCatalog('allowed-far');
+  await expectAliases('salary 2');
+  for (const path of ['agent/checks', 'agent/services', 'agent/self', 'events/snapshot', 'events?after=0']) {
+    expect((await get(`/v1/${path}`, root)).text).not.toMatch(new RegExp(secrets.join('|')));
+  }
+  await harness.stop();
+  const files = readdirSync(harness.folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name))
+    .filter((path) => secrets.some((secret) => readFileSync(path).includes(secret)));
+  expect(files.map((path) => [/registrations/.test(path), statSync(path).mode & 0o777])).toEqual([
+    [true, 0o600],
+  ]);
+  await harness.start();
+  await untilInCatalog('serfHealth');
 });

@@ -8,7 +8,6 @@ import type { Member } from '../../../agent/gossip/membership.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
-import { queryCatalog } from '../../../server/catalog/query.ts';
 import { FsmHarness, serviceOf } from '../../server/fsm-harness.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
@@ -41,7 +40,7 @@ export class DnsHarness {
   readonly queries: Query['params'][] = [];
   /** Replaces the answer of the servers. */
   callServers: (params: Query['params']) => Promise<Query['answer']> = async ({ query }) => ({
-    ...queryCatalog(this.fsmHarness.fsm.state.catalog, query),
+    ...this.fsmHarness.query(query),
     ...{ offset: 0, logId: '', knownLeader: true, lastContactMs: 0 },
   });
   readonly context: DnsContext;

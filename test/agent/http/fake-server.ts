@@ -1,4 +1,6 @@
 /** A server without Raft, disk and sockets: the real state machine behind the `Rpc` interface. */
+
+import { fullAccess } from '../../../proto/acl/access.ts';
 import { encode } from '../../../proto/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
@@ -11,13 +13,15 @@ import type {
   RpcCalls,
   RpcStreams,
 } from '../../../proto/rpc.ts';
+import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
-import { IndexNotifier } from '../../../server/catalog/index-notifier.ts';
-import { queryCatalog } from '../../../server/catalog/query.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
 import { Fsm } from '../../../server/fsm/fsm.ts';
 import { gapAt } from '../../../server/fsm/offset-gaps.ts';
+import { catalogRead } from '../../../server/reads/catalog.ts';
+import { IndexNotifier } from '../../../server/reads/index-notifier.ts';
+import { resultOf } from '../../../server/reads/read.ts';
 import { realClock } from './real-clock.ts';
 
 export class FakeServer implements Rpc {
@@ -29,6 +33,8 @@ export class FakeServer implements Rpc {
   #wake: Array<() => void> = [];
   /** If set, every call and every stream fails with it. */
   failure: ExpectedError | null = null;
+  /** The rights by which catalog queries are filtered. */
+  access = fullAccess;
   knownLeader = true;
   firstKept = 1;
   logId = 'log-1';
@@ -43,7 +49,7 @@ export class FakeServer implements Rpc {
     leaderless: [],
     truncated: false,
   };
-  readonly #indexNotifier = new IndexNotifier(realClock, () => this.#fsm.state.catalog);
+  readonly #indexNotifier = new IndexNotifier(realClock, () => this.#fsm.state);
   watchTrouble: ExpectedError | null = null;
   readonly watches: CatalogQuery[] = [];
   readonly queries: Array<RpcCalls['catalog.query']['params']> = [];
@@ -134,6 +140,7 @@ export class FakeServer implements Rpc {
     this.watches.push(query);
     if (this.watchTrouble !== null) throw this.watchTrouble;
     return this.#indexNotifier.indexes(
+      catalogRead,
       query,
       after,
       options?.signal ?? new AbortController().signal,
@@ -157,8 +164,8 @@ export class FakeServer implements Rpc {
       case 'catalog.query': {
         const calls = params as RpcCalls['catalog.query']['params'];
         this.queries.push(calls);
-        const { rows, index } = queryCatalog(this.#fsm.state.catalog, calls.query);
-        return { ...this.#standing(index), rows };
+        const result = resultOf(catalogRead, this.#fsm.state, calls.query, this.access);
+        return { ...this.#standing(result.index), ...result };
       }
       case 'catalog.write': {
         const write = params as RpcCalls['catalog.write']['params'];
@@ -198,7 +205,12 @@ export class FakeServer implements Rpc {
     params: RpcStreams['events.read']['params'],
     signal?: AbortSignal,
   ): AsyncGenerator<StreamRecord> {
-    const matches = compileEventFilter(params.filter, () => undefined);
+    const { catalog } = this.#fsm.state;
+    const matches = compileEventFilter(
+      params.filter,
+      (node, id) => catalog.service(node, id),
+      (node, id) => labelsOf(catalog.check(node, id)),
+    );
     let at = params.after ?? this.cursors.get(params.cursor ?? '')?.offset ?? this.lastOffset;
     if (at > this.lastOffset) throw new ExpectedError('OFFSET_FUTURE');
     if (at + 1 < this.firstKept) {
@@ -220,6 +232,7 @@ export class FakeServer implements Rpc {
         } else {
           at += 1;
           if (matches(event)) yield event;
+          else if (params.positions) yield { Position: at };
         }
       }
     } finally {

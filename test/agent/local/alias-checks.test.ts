@@ -105,6 +105,6 @@ test('for another node, the checks of the service and of the node come from the 
     { ...check('mirror', 'critical'), type: 'alias' },
   ];
   const rpc = { call: async () => ({ rows: { checks } }) } as unknown as Rpc;
-  const followed = await aliasChecksFromCatalog(rpc).checksOf('web-2', 'shop');
+  const followed = await aliasChecksFromCatalog(rpc, 'web-2', 'shop');
   expect(followed.map(({ id }) => id)).toEqual(['disk', 'door']);
 });

@@ -32,7 +32,7 @@ test('an alias of another node reads the catalog, and is critical when it cannot
     },
   });
   expect((await checkType.run(spec as SpecOf<'alias'>, context())).status).toBe('passing');
-  expect(calls).toEqual([['node-2', 'db']]);
+  expect(calls).toEqual([['node-2', 'db', context().checkId]]);
   const unreachable = aliasCheck({ checksOf: () => Promise.reject(new Error('No known Consul servers')) });
   expect(await unreachable.run(spec as SpecOf<'alias'>, context())).toMatchObject({
     status: 'critical',

@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
 import type { CatalogQuery } from '../../../proto/rpc.ts';
-import { queryCatalog } from '../../../server/catalog/query.ts';
 import { checkOf, FsmHarness, put, serviceOf, startMs, turned } from '../fsm-harness.ts';
 
 function ask(harness: FsmHarness, query: CatalogQuery) {
-  const { rows, index } = queryCatalog(harness.fsm.state.catalog, query);
+  const { rows, index } = harness.query(query);
   return {
     nodes: rows.nodes.map((row) => row.name),
     services: rows.services.map((row) => `${row.node}/${row.id}`),

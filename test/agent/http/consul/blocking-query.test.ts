@@ -127,6 +127,7 @@ test.each([
   async (path, removed, rules) => {
     const access = new Access(new Authorizer(parseRules(rules), 'allow'), 'id', rules);
     const api = await startApi({ acl: { accessOf: () => access, secretFor: (given) => given } });
+    api.server.access = access;
     const register = (Service: string, fields = {}) =>
       api.request('/v1/catalog/register', {
         json: { Node: 'ext', Address: '10.0.0.1', Service: { Service }, ...fields },

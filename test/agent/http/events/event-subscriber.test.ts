@@ -82,7 +82,6 @@ function setUp() {
       position: after ?? last,
       lastOffset: last,
       logId: 'log-1',
-      recheck: null,
     };
     const abort = new AbortController();
     aborts.push(abort);

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { queryCatalog } from '../../../../server/catalog/query.ts';
 import { checkOf, FsmHarness, identityOf, membershipOf, put } from '../../fsm-harness.ts';
 
 test('a failure of an earlier life does not affect a node that rejoined', () => {
@@ -142,7 +141,7 @@ test('removing a server that left also removes its services and checks', () => {
     for (const step of steps) step(harness);
     const { catalog, index } = harness.fsm.state;
     expect(catalog.checksOf('s2')).toEqual([]);
-    const nodes = queryCatalog(catalog, { of: 'nodes' });
+    const nodes = harness.query({ of: 'nodes' });
     expect([nodes.rows.nodes.map(({ name }) => name), nodes.index]).toEqual([['s1'], index]);
   }
 });

@@ -1,11 +1,11 @@
 /**
- * Wakes blocking queries when their result has changed. For each distinct query, the server reports new indexes in one stream, which
- * all API clients of this agent share.
+ * Wakes blocking queries when their result has changed. The server reports new indexes in one stream for each key, which all
+ * queries with that key share.
  */
-import { isExpected } from '../../../proto/errors.ts';
-import type { Clock, Random, Timer } from '../../../proto/host.ts';
-import { Notifier, sleep } from '../../../proto/notifier.ts';
-import type { CatalogQuery, Rpc, RpcCalls } from '../../../proto/rpc.ts';
+import { isExpected } from '../../proto/errors.ts';
+import type { Clock, Random, Timer } from '../../proto/host.ts';
+import { Notifier, sleep } from '../../proto/notifier.ts';
+import type { IndexChange, ReadAnswer } from '../../proto/rpc.ts';
 
 /** A stream without waiting queries stays open for this time: a client that got an answer usually waits again. */
 const idleMs = 10_000;
@@ -14,26 +14,24 @@ const streamsMax = 1_000;
 /** After the stream has failed, the queries are repeated within this time, not all at once. */
 const retryMs = 500;
 
-export type CatalogAnswer = RpcCalls['catalog.query']['answer'];
+type OpenStream<Rows> = (signal: AbortSignal) => AsyncIterable<IndexChange<Rows>>;
 
-interface IndexStream {
+interface IndexStream<Rows> {
   readonly changes: Notifier;
   readonly abort: AbortController;
   /** Newest index that the server has reported. */
   index: number;
   /** The result with this index, if the server has sent it. */
-  answer?: CatalogAnswer | undefined;
+  answer?: ReadAnswer<Rows> | undefined;
   idleTimer: Timer | null;
 }
 
-export class BlockingQueryWaiters {
-  readonly #rpc: Rpc;
+export class IndexStreams<Rows> {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #streams = new Map<string, IndexStream>();
+  readonly #streams = new Map<string, IndexStream<Rows>>();
 
-  constructor({ rpc, clock, random }: { readonly rpc: Rpc; readonly clock: Clock; readonly random: Random }) {
-    this.#rpc = rpc;
+  constructor({ clock, random }: { readonly clock: Clock; readonly random: Random }) {
     this.#clock = clock;
     this.#random = random;
   }
@@ -43,20 +41,20 @@ export class BlockingQueryWaiters {
    * aborts. Resolves to the newer result if the server has just sent it.
    */
   async waitForChange(
-    query: CatalogQuery,
+    key: string,
+    open: OpenStream<Rows>,
     index: number,
     waitMs: number,
     signal: AbortSignal,
-  ): Promise<CatalogAnswer | undefined> {
-    const key = JSON.stringify(query);
-    const stream = this.#streams.get(key) ?? this.#start(key, query, index);
+  ): Promise<ReadAnswer<Rows> | undefined> {
+    const stream = this.#streams.get(key) ?? this.#start(key, open, index);
     if (stream.index > index) return undefined;
     await stream.changes.wait(waitMs, signal);
     if (!stream.changes.hasWaiters) this.#closeLater(key, stream);
     return stream.index > index ? stream.answer : undefined;
   }
 
-  #start(key: string, query: CatalogQuery, index: number): IndexStream {
+  #start(key: string, open: OpenStream<Rows>, index: number): IndexStream<Rows> {
     const stream = {
       changes: new Notifier(this.#clock),
       abort: new AbortController(),
@@ -64,11 +62,11 @@ export class BlockingQueryWaiters {
       idleTimer: null,
     };
     this.#streams.set(key, stream);
-    void this.#follow(key, query, stream);
+    void this.#follow(key, open, stream);
     return stream;
   }
 
-  #closeLater(key: string, stream: IndexStream): void {
+  #closeLater(key: string, stream: IndexStream<Rows>): void {
     if (this.#streams.size > streamsMax) {
       this.#close(key, stream);
       return;
@@ -79,25 +77,27 @@ export class BlockingQueryWaiters {
     });
   }
 
-  #close(key: string, stream: IndexStream): void {
+  #close(key: string, stream: IndexStream<Rows>): void {
     if (this.#streams.get(key) === stream) this.#streams.delete(key);
     stream.abort.abort();
   }
 
-  async #follow(key: string, query: CatalogQuery, stream: IndexStream): Promise<void> {
+  async #follow(key: string, open: OpenStream<Rows>, stream: IndexStream<Rows>): Promise<void> {
     const { signal } = stream.abort;
+    let delayMs = retryMs;
     try {
-      const indexes = this.#rpc.stream('catalog.indexes', { query, after: stream.index }, { signal });
-      for await (const { index, answer } of indexes) {
+      for await (const { index, answer } of open(signal)) {
         stream.answer = answer;
         stream.index = index;
         stream.changes.notify();
       }
     } catch (error) {
       if (!isExpected(error)) throw error;
+      // The token that opened the stream was deleted. Queries with other tokens must not wait for that.
+      if (error.status === 403) delayMs = 0;
     }
     // The server is lost or has no leader. The queries are repeated and wait for the next server, or fail.
-    await sleep(this.#clock, this.#random.unit() * retryMs, signal);
+    await sleep(this.#clock, this.#random.unit() * delayMs, signal);
     this.#close(key, stream);
     stream.changes.notify();
   }

@@ -2,27 +2,26 @@
 
 import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { CatalogQuery } from '../../proto/rpc.ts';
-import type { Catalog } from './catalog.ts';
-import { indexOf, topicsOf } from './query.ts';
+import type { State } from '../fsm/state.ts';
+import { indexOf, type Read } from './read.ts';
 
 /** Further changes within this time are reported together. */
 const gatherMs = 10;
 
 export class IndexNotifier {
   readonly #clock: Clock;
-  readonly #catalog: () => Catalog;
+  readonly #state: () => State;
   readonly #waiting = new Map<string, Set<() => void>>();
 
-  /** `catalog` returns the current one: an installed snapshot replaces it. */
-  constructor(clock: Clock, catalog: () => Catalog) {
+  /** `state` returns the current one: an installed snapshot replaces it. */
+  constructor(clock: Clock, state: () => State) {
     this.#clock = clock;
-    this.#catalog = catalog;
+    this.#state = state;
   }
 
-  /** Call this after the catalog has changed. */
+  /** Call this after the state has changed. */
   notify(): void {
-    const changed = this.#catalog().indexes.takeChanged();
+    const changed = this.#state().catalog.indexes.takeChanged();
     if (this.#waiting.size === 0) return;
     const topics = changed === 'all' ? [...this.#waiting.keys()] : changed;
     for (const topic of topics) {
@@ -31,20 +30,21 @@ export class IndexNotifier {
   }
 
   /** Returns the index of the result each time it has risen above `after`, until `signal` aborts. */
-  async *indexes(
-    query: CatalogQuery,
+  async *indexes<Query, Rows>(
+    read: Read<Query, Rows>,
+    query: Query,
     after: number,
     signal: AbortSignal,
   ): AsyncGenerator<{ index: number }, void, undefined> {
     let last = after;
     while (!signal.aborted) {
-      const index = indexOf(this.#catalog(), query);
+      const index = indexOf(read, this.#state(), query);
       if (index > last) {
         last = index;
         yield { index };
         await sleep(this.#clock, gatherMs, signal);
       } else {
-        await this.#change(topicsOf(this.#catalog(), query), signal);
+        await this.#change(read.topics(this.#state(), query), signal);
       }
     }
   }

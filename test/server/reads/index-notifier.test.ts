@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { CatalogQuery } from '../../../proto/rpc.ts';
-import { IndexNotifier } from '../../../server/catalog/index-notifier.ts';
-import { indexOf } from '../../../server/catalog/query.ts';
+import { catalogRead } from '../../../server/reads/catalog.ts';
+import { IndexNotifier } from '../../../server/reads/index-notifier.ts';
+import { indexOf } from '../../../server/reads/read.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { checkOf, FsmHarness, put, turned } from '../fsm-harness.ts';
 
@@ -10,12 +11,13 @@ function watched(query: CatalogQuery) {
   harness.journal('web-1', [put(1, checkOf('http'))]);
   harness.journal('db-1', [put(1, checkOf('tcp'))]);
   const clock = new VirtualClock();
-  const notifier = new IndexNotifier(clock, () => harness.fsm.state.catalog);
+  const notifier = new IndexNotifier(clock, () => harness.fsm.state);
   const abort = new AbortController();
-  const index = () => indexOf(harness.fsm.state.catalog, query);
+  const index = () => indexOf(catalogRead, harness.fsm.state, query);
   const indexes: number[] = [];
   const done = (async () => {
-    for await (const item of notifier.indexes(query, index(), abort.signal)) indexes.push(item.index);
+    for await (const item of notifier.indexes(catalogRead, query, index(), abort.signal))
+      indexes.push(item.index);
   })();
   const settle = () => new Promise<void>((resolve) => setImmediate(resolve));
   const change = async (run: () => void) => {
