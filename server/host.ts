@@ -11,13 +11,19 @@ export interface ServerLinks {
   rpc(to: ServerId): Rpc;
 }
 
+/** A connection of an agent. Use it only after `verifyAgent`: a caller can state any node id. */
+export interface AgentConnection extends Pick<Rpc, 'call'> {
+  /** The agent in this process. */
+  readonly isLocal?: true;
+}
+
 /** RPC in both directions: the listener, and connections to the other servers. */
 export interface ServerTransport {
   readonly peerConnections: ServerLinks;
   /** Starts to listen. Resolves with the address. */
   start(): Promise<Endpoint>;
-  /** Connections of the agent with this node id, the newest first. Includes the agent in this process. */
-  agents(nodeId: string): readonly Pick<Rpc, 'call'>[];
+  /** Connections that state this node id, the newest first. Includes the agent in this process. */
+  agents(nodeId: string): readonly AgentConnection[];
   /** Called when this server has joined a cluster. */
   announceCluster(clusterId: string): void;
   stop(): Promise<void>;

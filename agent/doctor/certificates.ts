@@ -1,6 +1,7 @@
 /** The certificate files, which the agent reads at its next start or reload. */
 import { X509Certificate } from 'node:crypto';
 import { messageOf } from '../../proto/errors.ts';
+import { unverifiedServers } from '../acl/unverified-servers.ts';
 import type { AgentConfig, HttpsConfig } from '../config/agent-config.ts';
 import { readCertificates } from '../config/sources/certificate-files.ts';
 import { critical, passing, type Result, skipped, warning } from './finding.ts';
@@ -9,8 +10,11 @@ const dayMs = 86_400_000;
 const warningDays = 30;
 const replace = 'Replace the file (see `rollcall tls`), then run `rollcall reload`.';
 
-export async function examineCertificates({ tls, https }: AgentConfig): Promise<readonly Result[]> {
+export async function examineCertificates(config: AgentConfig): Promise<readonly Result[]> {
+  const { tls, https } = config;
+  const unverified = unverifiedServers(config);
   const results = [
+    ...(unverified === null ? [] : [warning(unverified.message, unverified.advice)]),
     ...(tls === null ? [] : await examineFiles(tls, true)),
     // The CA of HTTPS verifies clients. A public CA may have signed the certificate.
     ...(https === null ? [] : await examineFiles(https, false)),

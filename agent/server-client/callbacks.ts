@@ -13,6 +13,7 @@ export function makeAgentRpcHandlers(
   node: string,
   local: Pick<LocalServices, 'checks' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
   nodeId: Pick<NodeIdCheck, 'answer'>,
+  token: () => string | undefined,
 ): Handlers {
   return {
     calls: {
@@ -33,7 +34,9 @@ export function makeAgentRpcHandlers(
         await setMaintenance(local, params);
         return {};
       },
-      'node.claim': async ({ claim }) => nodeId.answer(claim),
+      'node.claim': async ({ claim, isVerified }) => nodeId.answer(claim, isVerified),
+      // The other side gets this token with every call anyway.
+      'agent.token': async () => ({ secret: token() ?? '' }),
     },
   };
 }

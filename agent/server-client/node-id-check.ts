@@ -94,16 +94,23 @@ export class NodeIdCheck {
     this.#isSoon = this.#next !== null;
   }
 
-  /** Another agent claims a node id. `holder` is this agent if it keeps the id, else null. */
-  answer(claim: NodeIdClaim): { holder: NodeIdHolder | null } {
+  /**
+   * Another agent claims a node id. `holder` is this agent if it keeps the id, else null. A claim that the server could not verify is
+   * answered, but not reported as a copy.
+   */
+  answer(claim: NodeIdClaim, isVerified = true): { holder: NodeIdHolder | null } {
     const own = this.#claim();
     const isOwnClaim = claim.instance === own.instance && this.#ownClaims.includes(claim.runningMs);
     if (claim.nodeId !== own.nodeId || isOwnClaim || this.#holder !== null) return { holder: null };
-    if (this.#confirmed || isOlder(own, claim, sameStartMs[this.#ports.isServer ? 'server' : 'client'])) {
+    const { isServer } = this.#ports;
+    const holder = { node: own.node, address: own.address };
+    // Servers need no token, so two that start at the same time compare their ages in any case.
+    if (!isVerified && !isServer) return { holder };
+    if (this.#confirmed || isOlder(own, claim, sameStartMs[isServer ? 'server' : 'client'])) {
       // The other agent asks several servers, and each of them asks this one.
-      if (claim.instance !== this.#lastCopy) this.#ports.onCopy(claim);
+      if (isVerified && claim.instance !== this.#lastCopy) this.#ports.onCopy(claim);
       this.#lastCopy = claim.instance;
-      return { holder: { node: own.node, address: own.address } };
+      return { holder };
     }
     // The claim may come from a process that has ended. If the other agent is running, it answers the claim of this one.
     this.askSoon();
@@ -116,7 +123,7 @@ export class NodeIdCheck {
     this.#ownClaims.push(claim.runningMs);
     if (this.#ownClaims.length > ownClaimsMax) this.#ownClaims.shift();
     try {
-      const params = { claim, forwarded: false };
+      const params = { claim, isVerified: false };
       const { holder } = await server.call('node.claim', params, { timeoutMs: askTimeoutMs });
       // A claim that had to wait, for example for a connection, made this agent seem younger than its copy.
       if (holder !== null && this.#claim().runningMs - claim.runningMs > askTimeoutMs) {

@@ -23,6 +23,8 @@ export interface OwnNodeIdPorts {
   readonly logger: Logger;
   readonly servers: SavedServers;
   keys(): readonly Uint8Array[];
+  /** Secret of the agent's token; undefined while access control is off. */
+  token(): string | undefined;
   /** Another agent keeps the node id; `error` is NODE_ID_IN_USE. */
   onInUse(error: Error): void;
   /** An agent with the node id and the node name of this one was started. */
@@ -53,6 +55,7 @@ export class OwnNodeId {
         clusterId: folder.meta.clusterId ?? '',
       }),
       keys: () => ports.keys(),
+      ownToken: () => ports.token(),
       onBug: (error, method) => logger.error(`internal error in ${method}: ${messageOf(error)}`),
     });
     this.check = new NodeIdCheck({

@@ -1,6 +1,7 @@
 /** Makes this agent a member of the cluster: its node id, gossip and, on a server, Raft. */
 
 import type { Handlers } from '../../proto/rpc/client.ts';
+import { unverifiedServers } from '../acl/unverified-servers.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { GossipEvents } from '../gossip-events/gossip-events.ts';
 import { GossipThreadMessages } from '../gossip-events/gossip-messages.ts';
@@ -32,11 +33,16 @@ export interface ClusterParts {
 }
 
 /** Rejects before gossip announces the agent if a port or the node id is in use. */
-export async function startCluster(context: AgentContext, { local }: LocalParts): Promise<ClusterParts> {
+export async function startCluster(
+  context: AgentContext,
+  { local, agentTokens }: LocalParts,
+): Promise<ClusterParts> {
   const { config, current, host, folder, identity, logger, running, onBug, onEnd } = context;
   const { nodeName, datacenter } = config;
   const { clock, random, disk, network, defer } = host;
   const hasAccessControl = config.acl !== null;
+  const unverified = unverifiedServers(config);
+  if (unverified !== null) logger.warn(`${unverified.message} ${unverified.advice}`);
   const messages = new GossipThreadMessages({
     clock,
     logger,
@@ -49,6 +55,7 @@ export async function startCluster(context: AgentContext, { local }: LocalParts)
   const rpcKeys = new RpcKeys((await loadKeyring(disk, keyringPath, context.keys)).keys);
   const keys = () => rpcKeys.current();
   const savedServers = new SavedServers(local.store.value<readonly KnownServer[]>('servers'), datacenter);
+  const token = () => agentTokens?.current().agent;
   const nodeId = new OwnNodeId({
     config,
     folder,
@@ -57,6 +64,7 @@ export async function startCluster(context: AgentContext, { local }: LocalParts)
     network,
     logger,
     keys,
+    token,
     servers: savedServers,
     onInUse: (error) => {
       local.dropResults();
@@ -64,7 +72,7 @@ export async function startCluster(context: AgentContext, { local }: LocalParts)
     },
     onNameConflict: (node) => messages.receive({ kind: 'name-conflict', other: node }),
   });
-  const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check);
+  const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, token);
   const retryJoin = new RetryJoin({ clock, logger, config });
 
   const listening = await context.startServer?.({

@@ -17,6 +17,8 @@ export interface ByteStream {
   readonly remote: Endpoint;
   /** Written bytes that were not passed to the kernel yet. */
   readonly bufferedBytes: number;
+  /** False if the current TLS settings require a server's certificate from servers, and the other side showed none. Default: true. */
+  mayBeServer?(): boolean;
   /** Starts the delivery of events. A later call replaces the receiver. */
   receive(events: ByteStreamEvents): void;
   /** Never blocks. Does nothing after the stream was closed. */

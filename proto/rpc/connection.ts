@@ -33,6 +33,7 @@ import { decodeError } from './error-codec.ts';
 import { ReceiveWindow, windowBytes } from './flow-control.ts';
 import { encodeFrame, type Frame, type FrameKind, type FrameReader, frameBytesMax } from './frames.ts';
 import {
+  checkRole,
   foreignCluster,
   type HandshakeResult,
   isShortText,
@@ -217,7 +218,6 @@ export class RpcConnection implements Rpc {
     await this.closed;
   }
 
-  /** The token is the last part, so that older servers ignore it. */
   #request(method: string, params: unknown, credit: number, given?: string): Uint8Array {
     const token = given ?? this.#host.ownToken?.();
     if (token !== undefined) return encode([method, params, credit, token]);
@@ -241,6 +241,8 @@ export class RpcConnection implements Rpc {
   #drain(): void {
     this.#keepalive.received();
     try {
+      // A reload may have turned on the verification of servers.
+      checkRole(this.#peer, this.#stream);
       for (let frame = this.#nextFrame(); frame !== undefined; frame = this.#nextFrame())
         this.#dispatch(frame);
     } catch (error) {

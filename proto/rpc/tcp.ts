@@ -63,12 +63,14 @@ export function listenTcp(at: Endpoint, onSocket: (socket: net.Socket) => void):
 /** A connected socket as a byte stream. A close before `receive` is reported afterwards. */
 export class SocketStream implements ByteStream {
   readonly remote: Endpoint;
+  readonly mayBeServer: () => boolean;
   readonly #socket: net.Socket;
   #events: ByteStreamEvents | undefined;
   #closed: { readonly error: Error | undefined } | undefined;
   #error: Error | undefined;
 
-  constructor(socket: net.Socket) {
+  constructor(socket: net.Socket, mayBeServer = () => true) {
+    this.mayBeServer = mayBeServer;
     this.#socket = socket;
     this.remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
     socket.pause();

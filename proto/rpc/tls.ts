@@ -1,7 +1,8 @@
 /**
  * RPC over TLS with certificates on both sides. It is another `StreamNetwork`, so the RPC code above does not change. The first
  * byte distinguishes TLS from plain RPC. While `verifyIncoming` is off both are accepted, so that a cluster can be moved to TLS
- * one agent at a time. Certificates are read for each connection: a reload affects new connections and closes none.
+ * one agent at a time. Certificates are read for each connection: a reload affects new connections. It closes only
+ * those of servers that the new settings would not accept as servers.
  */
 import type net from 'node:net';
 import tls from 'node:tls';
@@ -26,7 +27,10 @@ export interface TlsMaterial {
   readonly verifyIncoming: boolean;
   /** Connect with TLS and verify the server's certificate. */
   readonly verifyOutgoing: boolean;
-  /** Require one of `serverNames` in the server's certificate, so that a client agent cannot pose as a server. */
+  /**
+   * Require one of `serverNames` in a server's certificate, so that a client agent cannot pose as a server. With `verifyIncoming`,
+   * also of callers that say that they are servers.
+   */
   readonly verifyServerHostname: boolean;
   /** See `serverNameOf`; at least one. */
   readonly serverNames: readonly string[];
@@ -46,24 +50,39 @@ function checkServerNames(names: readonly string[], certificate: tls.PeerCertifi
   return wrong.includes(undefined) ? undefined : wrong[0];
 }
 
+function hasServerCertificate(socket: net.Socket, rules: TlsMaterial | null): boolean {
+  if (rules === null || !(socket instanceof tls.TLSSocket) || !socket.authorized) return false;
+  return checkServerNames(rules.serverNames, socket.getPeerCertificate()) === undefined;
+}
+
 function versionsOf({ minVersion, ciphers }: TlsMaterial): tls.SecureContextOptions {
   return { minVersion, ...(ciphers === '' ? {} : { ciphers }) };
 }
 
 /** `material` returns null for plain TCP in both directions. */
 export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
+  const streamOf = (socket: net.Socket, direction: 'incoming' | 'outgoing'): ByteStream => {
+    const isVerified = hasServerCertificate(socket, material());
+    return new SocketStream(socket, () => {
+      const rules = material();
+      if (isVerified || rules === null || !rules.verifyServerHostname) return true;
+      // While a cluster moves to TLS, other servers still call without a certificate.
+      return !(direction === 'incoming' ? rules.verifyIncoming : rules.verifyOutgoing);
+    });
+  };
   return {
     async dial(to, signal) {
       const rules = material();
       const socket = await dialTcp(to, signal);
-      if (rules === null || !rules.verifyOutgoing) return new SocketStream(socket);
-      return new SocketStream(await secure(socket, to, rules, signal));
+      if (rules === null || !rules.verifyOutgoing) return streamOf(socket, 'outgoing');
+      return streamOf(await secure(socket, to, rules, signal), 'outgoing');
     },
     listen(at, onStream, onRejected = () => {}) {
-      const listener = new TlsListener(onStream, onRejected);
+      const onSocket = (socket: net.Socket) => onStream(streamOf(socket, 'incoming'));
+      const listener = new TlsListener(onSocket, onRejected);
       return listenTcp(at, (socket) => {
         const rules = material();
-        if (rules === null) onStream(new SocketStream(socket));
+        if (rules === null) onSocket(socket);
         else listener.accept(socket, rules);
       });
     },
@@ -105,13 +124,13 @@ function secure(
 
 /** Distinguishes TLS from plain RPC by the first byte of each connection. */
 class TlsListener {
-  readonly #onStream: (stream: ByteStream) => void;
+  readonly #onSocket: (socket: net.Socket) => void;
   readonly #onRejected: OnRejected;
   /** The TLS server for the current rules. It does not listen itself; it gets the accepted sockets. */
   #tls: { readonly rules: TlsMaterial; readonly server: tls.Server } | undefined;
 
-  constructor(onStream: (stream: ByteStream) => void, onRejected: OnRejected) {
-    this.#onStream = onStream;
+  constructor(onSocket: (socket: net.Socket) => void, onRejected: OnRejected) {
+    this.#onSocket = onSocket;
     this.#onRejected = onRejected;
   }
 
@@ -144,7 +163,7 @@ class TlsListener {
       socket.pause();
       socket.unshift(chunk);
       if (chunk[0] === tlsHandshakeByte) this.#serverFor(rules).emit('connection', socket);
-      else if (!rules.verifyIncoming) this.#onStream(new SocketStream(socket));
+      else if (!rules.verifyIncoming) this.#onSocket(socket);
       else reject(new HandshakeError('tls', 'PROTOCOL', 'received plain RPC, but TLS is required'));
     });
   }
@@ -160,7 +179,7 @@ class TlsListener {
       rejectUnauthorized: rules.verifyIncoming,
       handshakeTimeout: handshakeTimeoutMs,
     });
-    server.on('secureConnection', (secured) => this.#onStream(new SocketStream(secured)));
+    server.on('secureConnection', (secured) => this.#onSocket(secured));
     server.on('tlsClientError', (error, secured) => {
       this.#onRejected(remoteOf(secured), new HandshakeError('tls', 'PROTOCOL', `TLS: ${error.message}`));
     });

@@ -1,12 +1,14 @@
 /** Decides who is calling. Methods get only the result, never what the other side said about itself. */
+import { z } from 'zod';
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
-import { isExpected } from '../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { RpcPeer } from '../../proto/rpc.ts';
+import type { AgentConnection } from '../host.ts';
 import { consensusOf, type MethodContext } from './methods/context.ts';
 
 export interface Caller {
   /**
-   *     server    another server, for itself or with a request that it forwards
+   *     server    another server, for itself or with a request that it forwards. `checkRole` has checked its certificate
    *     local     the agent in this process
    *     agent     the agent of a node: its token may write that node. Without access control, every other caller
    *     unknown   any other caller, including an agent that sends the token of an API client
@@ -19,6 +21,12 @@ export interface Caller {
   /** Its rights at this moment. Throws TOKEN_UNKNOWN, or NO_LEADER while this server is in no cluster. */
   access(): Access;
 }
+
+/** A running agent answers from memory. */
+const tokenTimeoutMs = 1_000;
+const tokenAnswer = z.object({ secret: z.string().max(1_024) });
+/** The token that each connection showed last, first during its node id claim. With it, an agent stays verified while it is stalled. */
+const shownTokens = new WeakMap<AgentConnection, string>();
 
 const unrestricted = () => fullAccess;
 
@@ -33,6 +41,16 @@ export function callerOf(context: MethodContext, peer: RpcPeer): Caller {
   const caller: Caller = { kind, nodeId, credentials: { token }, access: context.tokens.follow(token) };
   if (kind !== 'agent' || ownsNode(context, caller, peer)) return caller;
   return { ...caller, kind: 'unknown', nodeId: '' };
+}
+
+/** Throws PERMISSION_DENIED unless an agent calls for itself, directly or through another server. */
+export function requireAgent({ kind, credentials }: Caller): void {
+  const isForClient = kind === 'local' && credentials.token !== undefined;
+  if (kind !== 'unknown' && !isForClient) return;
+  throw new ExpectedError(
+    'PERMISSION_DENIED',
+    "Permission denied: the agent's token lacks 'node:write' on its node",
+  );
 }
 
 type NamedNode = Pick<RpcPeer, 'node' | 'nodeId'>;
@@ -57,4 +75,27 @@ export function ownsNode(context: MethodContext, caller: Caller, node: NamedNode
     if (!isExpected(error)) throw error;
     return false;
   }
+}
+
+/**
+ * Resolves with the connection if it may answer for the node; otherwise rejects with an `ExpectedError`. Its token is checked each
+ * time, because it can be set, replaced or deleted while the connection is open.
+ */
+export async function verifyAgent(
+  context: MethodContext,
+  agent: AgentConnection,
+  node: NamedNode,
+): Promise<AgentConnection> {
+  if (context.tokens === null || agent.isLocal) return agent;
+  // The agent of a server is in its process. A token that all hosts share must not be enough to stop a server.
+  if (context.consensus()?.fsm.state.servers.has(node.nodeId)) throw new ExpectedError('PERMISSION_DENIED');
+  const isVerified = () => {
+    const token = shownTokens.get(agent) ?? '';
+    return callerOf(context, { ...node, kind: 'agent', clusterId: '', token }).kind === 'agent';
+  };
+  if (isVerified()) return agent;
+  const answer = await agent.call('agent.token', {}, { timeoutMs: tokenTimeoutMs });
+  shownTokens.set(agent, tokenAnswer.safeParse(answer).data?.secret ?? '');
+  if (!isVerified()) throw new ExpectedError('PERMISSION_DENIED');
+  return agent;
 }

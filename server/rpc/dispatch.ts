@@ -123,11 +123,6 @@ function authorize({ name, access: rule }: Named, params: unknown, request: Meth
     throw new ExpectedError('PERMISSION_DENIED', `Permission denied: only servers may call ${name}`);
   }
   const access = caller.access();
-  if (rule === 'agents') {
-    if (caller.kind !== 'unknown') return;
-    const text = `Permission denied: ${name} needs a token with 'node:write' on the node of the agent`;
-    throw new ExpectedError('PERMISSION_DENIED', text);
-  }
   if (typeof rule === 'function') rule(params, request);
   else if (rule !== 'filtered') access.require(rule);
 }

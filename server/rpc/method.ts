@@ -28,14 +28,12 @@ export type PerRequest<Params, Value> = Value | ((params: Params, request: Metho
 /**
  *     anyone       needs no token; say why next to it
  *     filtered     any valid token; the handler returns only what `caller.access()` allows
- *     agents       the verified agent of any node, and servers
  *     servers      only servers and their own agents, and not for a client
  *     a function   throws PERMISSION_DENIED; it also runs without access control, with all rights
  */
 export type AccessRule<Params> =
   | 'anyone'
   | 'filtered'
-  | 'agents'
   | 'servers'
   | Permission
   | ((params: Params, request: MethodRequest) => void);

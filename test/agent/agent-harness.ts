@@ -34,6 +34,8 @@ export class AgentHarness {
   readonly #tls = new TlsReloader();
   #port = 0;
   dnsPort = 0;
+  /** Replace the default flags at the next start. */
+  flags: Parameters<typeof loadConfig>[0]['flags'] = {};
   #agent: Agent | null = null;
   #release: () => Promise<void> = async () => {};
 
@@ -114,6 +116,7 @@ export class AgentHarness {
         dnsPort: this.dnsPort,
         serfPort: 0,
         serverPort: 0,
+        ...this.flags,
       },
     });
     const config = configOrThrow(loaded, this.#logger);

@@ -2,7 +2,64 @@
 import type { Mutant } from './mutant.ts';
 
 /** Who is calling, and which RPC methods it may call. */
-const callers: readonly Mutant[] = [];
+const callers: readonly Mutant[] = [
+  {
+    name: 'role-from-hello',
+    bug: 'a host with a client certificate joins as a server',
+    test: 'test/proto/rpc/tls.test.ts',
+    file: 'proto/rpc/handshake/handshake.ts',
+    from: 'stream.mayBeServer?.() !== false',
+    to: 'stream !== undefined',
+  },
+  {
+    name: 'server-name-of-any-ca',
+    bug: 'a certificate of another CA counts if it has the name of a server',
+    test: 'test/proto/rpc/tls.test.ts',
+    file: 'proto/rpc/tls.ts',
+    from: ' || !socket.authorized',
+    to: '',
+  },
+  {
+    name: 'unverified-agent-answers',
+    bug: 'any connection with a node id answers for that node',
+    test: 'test/server/rpc/caller.test.ts',
+    file: 'server/rpc/caller.ts',
+    from: "  if (!isVerified()) throw new ExpectedError('PERMISSION_DENIED');\n",
+    to: '',
+  },
+  {
+    name: 'claim-verifies-itself',
+    bug: 'a caller without a token causes a name conflict on another agent',
+    test: 'test/server/rpc/caller.test.ts',
+    file: 'server/rpc/methods/node-claim.ts',
+    from: 'wasForwarded ? params.isVerified :',
+    to: 'params.isVerified ||',
+  },
+  {
+    name: 'node-id-not-checked',
+    bug: 'a token for one node is enough for the node id of another',
+    test: 'test/server/rpc/dispatch.test.ts',
+    file: 'server/rpc/caller.ts',
+    from: "  if (owner !== undefined) access.require('node:write', owner.name);\n",
+    to: '',
+  },
+  {
+    name: 'forward-without-token',
+    bug: 'the leader runs a forwarded call with the rights of a server',
+    test: 'test/server/rpc/dispatch.test.ts',
+    file: 'server/rpc/dispatch.ts',
+    from: '{ timeoutMs, ...caller.credentials }',
+    to: '{ timeoutMs }',
+  },
+  {
+    name: 'stream-keeps-deleted-token',
+    bug: 'a stream continues after its token was deleted',
+    test: 'test/server/rpc/dispatch.test.ts',
+    file: 'server/rpc/dispatch.ts',
+    from: '    if (caller.credentials.token !== undefined) authorize(method, params, request);\n',
+    to: '',
+  },
+];
 
 /** What a token may read. */
 const reads: readonly Mutant[] = [

@@ -165,7 +165,7 @@ test('a journal reaches the leader through any server and is applied once, and o
     const deliver = server.handlers!.calls['journal.deliver'];
     expect((await until(cluster, deliver(params, web))).revision).toBe(2);
     await expect(until(cluster, deliver(params, { ...web, nodeId: 'x' }))).rejects.toMatchObject({
-      code: 'BAD_REQUEST',
+      code: 'PERMISSION_DENIED',
     });
   }
   await cluster.settle(500);

@@ -1,20 +1,14 @@
 /** Starts the server inside an agent: first its RPC port, then, after gossip has started, Raft. */
 
-import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
+import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { Endpoint } from '../../../proto/host.ts';
-import { makeRpcHost, type RpcConnection } from '../../../proto/rpc/client.ts';
-import type { Rpc, RpcPeer } from '../../../proto/rpc.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { NotifyPorts } from '../../../server/notify/notify-task.ts';
-import { RpcListener } from '../../../server/rpc/listener.ts';
-import { PeerConnections } from '../../../server/rpc/peer-connections.ts';
-import { Server, type ServerTransport, type TransportHost } from '../../../server/server.ts';
+import { RpcTransport } from '../../../server/rpc/transport.ts';
+import { Server } from '../../../server/server.ts';
 import type { EmbeddedServer, ListeningServer, ServerContext } from '../../server-client/embedded-server.ts';
 import { listenError } from '../../startup-errors.ts';
 import { DeferredGossipView } from './gossip-adapter.ts';
 
-/** Open RPC requests may finish within this time when the server stops. */
-const drainMs = 500;
 const tickMs = 100;
 
 /** The code of the receivers is only loaded by servers that have some. */
@@ -40,6 +34,7 @@ export async function startServer(
 ): Promise<ListeningServer> {
   const { config, folder, disk, clock, random, logger, identity } = context;
   const gossip = new DeferredGossipView(random);
+  const bind = { host: config.bind.host, port: config.ports.server };
   let transport: RpcTransport | null = null;
   let started: Promise<void> = Promise.resolve();
   let onWait = () => {};
@@ -65,14 +60,30 @@ export async function startServer(
     confirmId: (others) => context.confirmId(others, () => onWait()),
     logger,
     transport: (host) => {
-      transport = new RpcTransport(context, host);
+      transport = new RpcTransport(
+        {
+          clock,
+          random,
+          logger,
+          network: context.network,
+          bind,
+          advertisedHost: config.advertise.host,
+          agentHandlers: context.handlers,
+          keys: () => context.keys(),
+          onBug: (error, method) => context.onBug(error, method),
+          onIdInUse: () => context.onIdInUse(),
+        },
+        host,
+      );
       return transport;
     },
     notify: { config: () => context.currentConfig().notify, makeReceiver, ping },
     defer: (run) => context.defer(run),
     onHalt: (error) => context.onHalt(error),
   });
-  const address = { host: config.advertise.host, port: (await transport!.listen()).port };
+  const address = await transport!.start().catch((error: unknown) => {
+    throw listenError('server RPC', 'ports.server', bind, error);
+  });
   return {
     address,
     join: async (membership) => {
@@ -100,96 +111,6 @@ export async function startServer(
     stop: async () => {
       await started.catch(() => {});
       await server.stop();
-    },
-  };
-}
-
-/** The RPC listener and the connections to the other servers. */
-class RpcTransport implements ServerTransport {
-  readonly peerConnections: PeerConnections;
-  /** Connections of agents by node id, newest first. More than one means that a data directory was copied. */
-  readonly #agents = new Map<string, readonly RpcConnection[]>();
-  readonly #localAgent: Pick<Rpc, 'call'>;
-  readonly #identity: () => RpcPeer;
-  readonly #listener: RpcListener;
-  readonly #bind: Endpoint;
-  readonly #advertised: string;
-  #listening: Promise<Endpoint> | null = null;
-
-  constructor(context: ServerContext, host: TransportHost) {
-    const { config, clock, random, logger, network } = context;
-    this.#bind = { host: config.bind.host, port: config.ports.server };
-    this.#advertised = config.advertise.host;
-    const rpcHost = makeRpcHost({
-      clock,
-      random,
-      network,
-      identity: () => host.identity(),
-      keys: () => context.keys(),
-      handlers: host.handlers,
-      defer: process.nextTick,
-      onBug: (error, method) => context.onBug(error, method),
-      admit: (serverId, nonce) => this.peerConnections.admit(serverId, nonce),
-      onIdInUse: () => context.onIdInUse(),
-    });
-    this.#identity = () => host.identity();
-    this.#localAgent = localAgentRpc(context, host);
-    this.peerConnections = new PeerConnections(rpcHost);
-    this.#listener = new RpcListener(rpcHost, {
-      at: this.#bind,
-      onConnection: (connection) => {
-        if (connection.peer.kind === 'server') this.peerConnections.use(connection);
-        else this.#addAgent(connection);
-      },
-      onRejected: ({ remote, detail }) =>
-        logger.warn(`refused ${formatAddress(remote)} on the RPC port: ${detail}`),
-    });
-  }
-
-  /** Rejects with one line that names the port and its key. */
-  listen(): Promise<Endpoint> {
-    this.#listening ??= this.#listener.start().catch((error: unknown) => {
-      throw listenError('server RPC', 'ports.server', this.#bind, error);
-    });
-    return this.#listening;
-  }
-
-  async start(): Promise<Endpoint> {
-    return { host: this.#advertised, port: (await this.listen()).port };
-  }
-
-  agents(nodeId: string): readonly Pick<Rpc, 'call'>[] {
-    const connected = this.#agents.get(nodeId) ?? [];
-    return nodeId === this.#identity().nodeId ? [this.#localAgent, ...connected] : connected;
-  }
-
-  announceCluster(clusterId: string): void {
-    this.#listener.announceCluster(clusterId);
-  }
-
-  #addAgent(connection: RpcConnection): void {
-    const { nodeId } = connection.peer;
-    this.#agents.set(nodeId, [connection, ...(this.#agents.get(nodeId) ?? [])]);
-    connection.onUnusable(() => {
-      const left = (this.#agents.get(nodeId) ?? []).filter((each) => each !== connection);
-      if (left.length > 0) this.#agents.set(nodeId, left);
-      else this.#agents.delete(nodeId);
-    });
-  }
-
-  async stop(): Promise<void> {
-    await this.peerConnections.stop();
-    await this.#listener.stop(drainMs);
-  }
-}
-
-/** Calls the agent of this process directly. */
-function localAgentRpc({ handlers }: ServerContext, host: TransportHost): Pick<Rpc, 'call'> {
-  return {
-    call: async (method, params) => {
-      const handler = handlers.calls?.[method];
-      if (handler === undefined) throw new ExpectedError('PROTOCOL', `an agent has no method ${method}`);
-      return handler(params as never, host.identity()) as never;
     },
   };
 }

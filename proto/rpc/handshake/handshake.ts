@@ -119,6 +119,7 @@ async function call(stream: ByteStream, reader: HandshakeReader, host: Handshake
     const hello = readHello(theirs);
     peerNonce = rememberNonce(hello, host);
     const protocol = checkHello(hello, host);
+    checkRole(hello, stream);
     const transcript = Buffer.concat([own.body, theirs.body]);
     await admit(hello, own.nonce, host);
     stream.write(encodeFrame('proof', 0, makeProof('caller', transcript, host)));
@@ -145,6 +146,7 @@ async function answer(stream: ByteStream, reader: HandshakeReader, host: Handsha
     const transcript = Buffer.concat([theirs.body, own.body]);
     helloSent = true;
     const protocol = checkHello(hello, host);
+    checkRole(hello, stream);
     checkProof('caller', transcript, await reader.next('proof'), host);
     await admit(hello, own.nonce, host);
     stream.write(encodeFrame('proof', 0, makeProof('listener', transcript, host)));
@@ -242,6 +244,13 @@ function checkHello(hello: Hello, host: HandshakeHost): number {
     );
   }
   return protocol;
+}
+
+/** The certificate decides who is a server, not the hello. Throws a `HandshakeError`. */
+export function checkRole({ kind, node }: Pick<RpcPeer, 'kind' | 'node'>, stream: ByteStream): void {
+  if (kind !== 'server' || stream.mayBeServer?.() !== false) return;
+  const text = `${JSON.stringify(node)} says that it is a server, but showed no server certificate (see \`rollcall tls cert create --server\`)`;
+  throw new HandshakeError('tls', 'PROTOCOL', text);
 }
 
 /** A process without a cluster id may connect to any cluster. */

@@ -1,7 +1,7 @@
 /** Requests that a server passes on to the agent of a node. */
 import { z } from 'zod';
 
-import { call, type Nothing } from './wire.ts';
+import { call, type Nothing, noParams } from './wire.ts';
 
 /** What a check has measured over time. */
 export interface ValueSeries {
@@ -23,6 +23,8 @@ const node = z.string().min(1).max(512);
 const id = z.string().max(1_024);
 
 export const agentRpc = {
+  /** A server asks a connected agent for its own token before it lets the agent answer for a node. '' if it has none. */
+  'agent.token': call(noParams).returns<{ secret: string }>(),
   /**
    * Latest output of checks, which only their agent has. The server that is connected to the agent asks it.
    * Unknown checks are omitted, and so is output beyond the size limit.

@@ -25,11 +25,17 @@ export interface NodeIdHolder {
 
 export const nodeClaimRpc = {
   /**
-   * Sent by an agent that starts. The server forwards it to all connected processes with that node id and,
-   * unless `forwarded` is set, to the other servers. Returns the process that keeps the node id, so that the
+   * Sent by an agent that starts. The server forwards it to all verified agents with that node id, and
+   * to the other servers. Returns the process that keeps the node id, so that the
    * new agent must take another one; null if the new agent may keep it.
    */
-  'node.claim': call(z.object({ claim: nodeIdClaim, forwarded: z.boolean() })).returns<{
+  'node.claim': call(
+    z.object({
+      claim: nodeIdClaim,
+      /** The claim came with a token for the node. Counts only when a server says it. */
+      isVerified: z.boolean(),
+    }),
+  ).returns<{
     holder: NodeIdHolder | null;
   }>(),
 };

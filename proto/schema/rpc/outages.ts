@@ -3,9 +3,14 @@ import { z } from 'zod';
 
 import { call, message, type Nothing, noParams } from './wire.ts';
 
+/** Maximum length of the evidence, because every server stores it in the event log. */
+const evidenceLengthMax = 64 * 1024;
+
 const count = z.int().nonnegative();
 const member = { node: z.string().min(1), nodeId: z.string() };
-const evidence: z.ZodType<unknown> = z.json();
+const evidence: z.ZodType<unknown> = z
+  .json()
+  .refine((value) => JSON.stringify(value).length <= evidenceLengthMax, 'is too long');
 
 const nodeAbsence = z.object({
   ...member,

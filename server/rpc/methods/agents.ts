@@ -5,6 +5,7 @@
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { agentRpc } from '../../../proto/schema/rpc/agents.ts';
+import { verifyAgent } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 import { requireChecksRead } from './check-access.ts';
 import { consensusOf } from './context.ts';
@@ -19,6 +20,8 @@ const workTimeoutMs = 60_000;
 const detourMs = 500;
 
 export const agentMethods = defineMethods(agentRpc, {
+  // Only agents have a token.
+  'agent.token': { access: 'servers', runsOn: 'any', idempotency: 'read', handle: () => ({ secret: '' }) },
   'agent.output': {
     access: ({ node, checks }, request) => requireChecksRead(node, checks, request),
     runsOn: 'any',
@@ -32,20 +35,20 @@ export const agentMethods = defineMethods(agentRpc, {
     handle: (params, request) => askAgent('agent.values', params, request),
   },
   'agent.run': {
-    access: ({ node }, { caller }) => caller.access().require('node:write', node),
+    access: requireOperator,
     runsOn: 'any',
     idempotency: 'notIdempotent',
     handle: (params, request) => askAgent('agent.run', params, request),
   },
   'agent.maintenance': {
-    access: ({ node }, { caller }) => caller.access().require('node:write', node),
+    access: requireOperator,
     runsOn: 'any',
     idempotency: 'idempotent',
     handle: (params, request) => askAgent('agent.maintenance', params, request),
   },
 });
 
-/** Rejects with NOT_FOUND when no server has a connection to the agent. */
+/** Rejects with NOT_FOUND when no server has a verified connection to the agent, and with TIMEOUT when the agent does not answer. */
 async function askAgent<M extends AgentMethod>(
   method: M,
   params: RpcCalls[M]['params'] & { readonly node: string },
@@ -54,10 +57,16 @@ async function askAgent<M extends AgentMethod>(
   const timeoutMs = method === 'agent.run' || method === 'agent.maintenance' ? workTimeoutMs : agentTimeoutMs;
   const { fsm } = consensusOf(context);
   const row = fsm.state.catalog.node(params.node);
-  const [agent] = row === undefined ? [] : context.agents(row.id);
-  if (agent !== undefined) return agent.call(method, params, { timeoutMs });
-  const wasPassedOn = caller.kind === 'server';
-  if (row === undefined || wasPassedOn) throw noConnection(params.node);
+  if (row === undefined) throw noConnection(params.node);
+  const node = { node: row.name, nodeId: row.id };
+  const verified = context.agents(row.id).map((each) => verifyAgent(context, each, node));
+  const agent = await firstOf(verified, row.name).catch((error: unknown) => {
+    // Also after a timeout: a silent connection that was never verified says nothing about the agent.
+    if (isExpected(error)) return null;
+    throw error;
+  });
+  if (agent !== null) return agent.call(method, params, { timeoutMs });
+  if (caller.kind === 'server') throw noConnection(params.node);
   // The agent of a server is connected to that server only.
   const others = fsm.state.servers.has(row.id) ? [row.id] : context.otherServers();
   const asked = others.map((id) => context.rpc(id).call(method, params, { timeoutMs: timeoutMs + detourMs }));
@@ -72,6 +81,12 @@ async function firstOf<Answer>(asked: ReadonlyArray<Promise<Answer>>, node: stri
     const bug = reasons.find((reason) => !isExpected(reason));
     throw bug ?? reasons.find((reason) => isExpected(reason, 'TIMEOUT')) ?? noConnection(node);
   }
+}
+
+/** As in the HTTP API. The token of an agent is not enough. */
+function requireOperator({ node }: { node: string }, { caller }: MethodRequest): void {
+  caller.access().require('operator:write');
+  caller.access().require('node:write', node);
 }
 
 function noConnection(node: string): ExpectedError {

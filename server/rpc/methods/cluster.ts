@@ -49,6 +49,7 @@ export const clusterMethods = defineMethods(clusterRpc, {
       return {};
     },
   },
+  // Clock checks and `rollcall doctor` must also be right on an agent that has no token yet.
   'leader.time': {
     access: 'anyone',
     runsOn: 'leader',

@@ -7,6 +7,7 @@ import type { AclReset } from '../../acl/reset-file.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { ForwardToLeader } from '../../consensus/forward-to-leader.ts';
+import type { AgentConnection } from '../../host.ts';
 import type { LeaderTasks } from '../../leader/leader-tasks.ts';
 
 export interface MethodContext {
@@ -19,8 +20,8 @@ export interface MethodContext {
   /** All other servers, the leader first. */
   otherServers(): readonly ServerId[];
   rpc(server: ServerId): Rpc;
-  /** Connected agents with this node id, newest connection first. More than one when a data directory was copied. */
-  agents(nodeId: string): readonly Pick<Rpc, 'call'>[];
+  /** Connections that state this node id, newest first. More than one when a data directory was copied. */
+  agents(nodeId: string): readonly AgentConnection[];
   bootstrapStatus(): BootstrapStatus;
   acceptIdentity(identity: ClusterIdentity): Promise<{ clusterId: string }>;
   /** See `server.refill`. */

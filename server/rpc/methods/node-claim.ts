@@ -3,8 +3,8 @@ import { isExpected } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/host.ts';
 import type { NodeIdHolder, Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import { nodeClaimRpc } from '../../../proto/schema/rpc/node-claim.ts';
-import { defineMethods } from '../method.ts';
-import type { MethodContext } from './context.ts';
+import { ownsNode, verifyAgent } from '../caller.ts';
+import { defineMethods, type MethodRequest } from '../method.ts';
 
 type Claim = RpcCalls['node.claim'];
 
@@ -13,24 +13,35 @@ const agentTimeoutMs = 1_000;
 const serverTimeoutMs = 1_500;
 
 export const nodeClaimMethods = defineMethods(nodeClaimRpc, {
+  // A copied host may have no token for this node, and must still learn that it is a copy. Only verified agents answer.
   'node.claim': {
     access: 'anyone',
     runsOn: 'any',
     idempotency: 'read',
-    handle: (params, { context }) => claim(context, params),
+    handle: findHolder,
   },
 });
 
-export async function claim(
-  context: MethodContext,
-  { claim, forwarded }: Claim['params'],
+async function findHolder(
+  params: Claim['params'],
+  { context, caller }: MethodRequest,
 ): Promise<Claim['answer']> {
-  const ask = (rpc: Pick<Rpc, 'call'>, timeoutMs: number) => {
-    const answer = rpc.call('node.claim', { claim, forwarded: true }, { timeoutMs });
-    return holderOf(answer, context.clock, timeoutMs);
-  };
-  const agents = context.agents(claim.nodeId).map((agent) => ask(agent, agentTimeoutMs));
-  const servers = forwarded ? [] : context.otherServers().map((id) => ask(context.rpc(id), serverTimeoutMs));
+  const { claim } = params;
+  const { nodeId } = claim;
+  const wasForwarded = caller.kind === 'server';
+  const isVerified = wasForwarded ? params.isVerified : ownsNode(context, caller, claim);
+  const ask = (rpc: Pick<Rpc, 'call'>, timeoutMs: number) =>
+    rpc.call('node.claim', { claim, isVerified }, { timeoutMs });
+  // An id that is not in the catalog yet belongs to the node that claims it.
+  const node = context.consensus()?.fsm.state.catalog.nodeById(nodeId)?.name ?? claim.node;
+  const agents = context.agents(nodeId).map((agent) => {
+    const answer = verifyAgent(context, agent, { node, nodeId }).then(() => ask(agent, agentTimeoutMs));
+    return holderOf(answer, context.clock, agentTimeoutMs);
+  });
+  const others = wasForwarded ? [] : context.otherServers();
+  const servers = others.map((id) =>
+    holderOf(ask(context.rpc(id), serverTimeoutMs), context.clock, serverTimeoutMs),
+  );
   const holders = await Promise.all([...agents, ...servers]);
   return { holder: holders.find((holder) => holder !== null) ?? null };
 }

@@ -9,7 +9,7 @@ import { leaderTasksOf } from './context.ts';
 
 export const notifyMethods = defineMethods(notifyRpc, {
   'notify.status': {
-    access: 'anyone',
+    access: 'operator:read',
     runsOn: 'leader',
     idempotency: 'read',
     handle: (_, { context, consensus }) => {

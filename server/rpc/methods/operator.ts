@@ -16,19 +16,19 @@ type Change = 'server.remove' | 'server.promote';
 
 export const operatorMethods = defineMethods(operatorRpc, {
   'server.list': {
-    access: 'anyone',
+    access: 'operator:read',
     ...leaderRead,
     runsOn: ({ stale }) => (stale ? 'any' : 'leader'),
     handle: (_, { consensus }) => ({ servers: entriesOf(consensus) }),
   },
   'server.health': {
-    access: 'anyone',
+    access: 'operator:read',
     runsOn: 'leader',
     idempotency: 'read',
     handle: (_, { context, consensus }) => healthOf(context, consensus),
   },
   'autopilot.config': {
-    access: 'anyone',
+    access: 'operator:read',
     ...leaderRead,
     handle: (_, { context, consensus }) => {
       const { createIndex = 0, modifyIndex = 0 } = consensus.fsm.state.autopilot ?? {};

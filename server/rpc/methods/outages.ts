@@ -1,19 +1,17 @@
 /** Outages of many hosts that last now, and absences of a host that agents observed in gossip and that may be missing in the event log. */
 import { outageRpc } from '../../../proto/schema/rpc/outages.ts';
+import { type Caller, requireAgent } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 
-/** Maximum length of the evidence, because every server stores it in the event log. */
-const evidenceLengthMax = 64 * 1024;
-
 export const outageMethods = defineMethods(outageRpc, {
   'outage.list': {
-    access: 'anyone',
+    access: (_, { caller }) => requireAgent(caller),
     ...leaderRead,
     handle: (_, { consensus }) => ({ scopes: [...consensus.fsm.state.outages.keys()] }),
   },
   'gossip.absences': {
-    access: 'agents',
+    access: ({ absences }, { caller }) => requireOwnReports(caller, absences),
     runsOn: 'leader',
     idempotency: 'idempotent',
     paramsForLeader: ({ absences }, waitedMs) => ({
@@ -29,9 +27,8 @@ export const outageMethods = defineMethods(outageRpc, {
     },
   },
   'gossip.evidence': {
-    access: 'agents',
+    access: (report, { caller }) => requireOwnReports(caller, [report]),
     handle: (report, { context, caller }) => {
-      if (JSON.stringify(report.evidence).length > evidenceLengthMax) return;
       const leader = context.consensus()?.raftNode.softState.leader ?? null;
       if (leader === context.id) context.leaderTasks()?.reconcile.receiveEvidence(report);
       else if (leader !== null && caller.kind !== 'server') {
@@ -40,3 +37,13 @@ export const outageMethods = defineMethods(outageRpc, {
     },
   },
 });
+
+/** Any agent may report on any node, but not in the name of another agent. */
+function requireOwnReports(caller: Caller, reports: ReadonlyArray<{ readonly evidence: unknown }>): void {
+  requireAgent(caller);
+  for (const { evidence } of reports) {
+    if (evidence === null) continue;
+    const { declaredBy } = evidence as { declaredBy?: unknown };
+    caller.access().require('node:write', typeof declaredBy === 'string' ? declaredBy : '');
+  }
+}

@@ -43,7 +43,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
     },
   },
   'silence.list': {
-    access: 'anyone',
+    access: 'operator:read',
     ...leaderRead,
     handle: (_, { context, consensus }) => {
       const nowMs = context.clock.wallMs();

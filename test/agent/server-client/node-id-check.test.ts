@@ -1,14 +1,23 @@
 import { expect, test } from 'vitest';
 import { NodeIdCheck } from '../../../agent/server-client/node-id-check.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { NodeIdClaim, NodeIdHolder, Rpc } from '../../../proto/rpc.ts';
+import type { NodeIdClaim, NodeIdHolder, Rpc, RpcCalls } from '../../../proto/rpc.ts';
+import { makeHandlers } from '../../../server/rpc/dispatch.ts';
 import type { MethodContext } from '../../../server/rpc/methods/context.ts';
-import { claim } from '../../../server/rpc/methods/node-claim.ts';
 import { MemoryNetwork, testHost } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 
 const nodeId = 'id-of-the-image';
+
+function claim(context: MethodContext, params: RpcCalls['node.claim']['params']) {
+  return makeHandlers(context).calls['node.claim'](params, {
+    kind: 'agent',
+    nodeId,
+    node: params.claim.node,
+    clusterId: '',
+  });
+}
 
 interface TestAgent {
   readonly node: string;
@@ -88,10 +97,14 @@ class Cluster {
         return agent.silent ? new Promise(() => {}) : agent.check.answer(params.claim);
       },
     }));
-    const context: Pick<MethodContext, 'clock' | 'otherServers'> & { agents: () => unknown } = {
+    const context: Pick<MethodContext, 'clock' | 'otherServers' | 'tokens' | 'consensus'> & {
+      agents: () => unknown;
+    } = {
       clock: this.clock,
       agents: () => callable,
       otherServers: () => [],
+      tokens: null,
+      consensus: () => null,
     };
     return context as unknown as MethodContext;
   }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import net from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectRpc, makeRpcHost, type RpcHost } from '../../../proto/rpc/client.ts';
+import { connectRpc, makeRpcHost, type RpcHost, type RpcIdentity } from '../../../proto/rpc/client.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
 import { type TlsMaterial, tlsNetwork } from '../../../proto/rpc/tls.ts';
 import { type RejectedConnection, RpcListener } from '../../../server/rpc/listener.ts';
@@ -27,12 +27,12 @@ function material(who: 'server' | 'member' | 'foreign', changes: Partial<TlsMate
   };
 }
 
-function host(network: RpcHost['network'], nodeId: string): RpcHost {
+function host(network: RpcHost['network'], nodeId: string, kind: RpcIdentity['kind'] = 'server'): RpcHost {
   return makeRpcHost({
     clock: new VirtualClock(),
     random: new SeededRandom(nodeId),
     network,
-    identity: () => ({ kind: 'server', nodeId, node: nodeId, clusterId: '' }),
+    identity: () => ({ kind, nodeId, node: nodeId, clusterId: '' }),
     handlers: { calls: { status: async () => statusOf(7) } },
     onBug: (error) => {
       throw error;
@@ -48,12 +48,13 @@ async function listening(rules: () => TlsMaterial | null) {
   });
   const address = await listener.start();
   onTestFinished(() => listener.stop());
-  const dial = (own: TlsMaterial | null) =>
+  const dial = (own: TlsMaterial | null, kind: RpcIdentity['kind'] = 'agent') =>
     connectRpc(
       address,
       host(
         tlsNetwork(() => own),
         'caller',
+        kind,
       ),
     );
   return { listener, address, refused, dial };
@@ -119,4 +120,38 @@ test('a disconnect before the first byte has the reason "incomplete"', async () 
     this.destroy();
   });
   await expect.poll(() => listener.stats().rejected_incomplete).toBe(1);
+});
+
+test('a caller is a server only with the certificate of a server', async () => {
+  const { dial, refused } = await listening(() => material('server'));
+  await expect(dial(material('member'), 'server')).rejects.toThrow('showed no server certificate');
+  expect(refused).toMatchObject([{ reason: 'tls' }]);
+  expect((await (await dial(material('server'), 'server')).call('status', {})).term).toBe(7);
+});
+
+test.each([{ verifyIncoming: false }, { verifyIncoming: false, verifyServerHostname: false }])(
+  'servers move to TLS one at a time from %o, and the last step disconnects unverified ones',
+  async (before) => {
+    let rules = material('server', before);
+    const { dial } = await listening(() => rules);
+    const unverified = [];
+    // The foreign certificate has the name of a server.
+    for (const own of [null, material('member'), material('foreign')])
+      unverified.push(await dial(own, 'server'));
+    const kept = [await dial(material('server'), 'server'), await dial(null, 'agent')];
+    for (const connection of unverified) expect((await connection.call('status', {})).term).toBe(7);
+    rules = material('server');
+    for (const connection of unverified)
+      await expect(connection.call('status', {})).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
+    for (const connection of kept) expect((await connection.call('status', {})).term).toBe(7);
+  },
+);
+
+test('an agent drops a server with a client certificate when a reload turns on verify_server_hostname', async () => {
+  const { address } = await listening(() => material('member'));
+  let rules = material('member', { verifyServerHostname: false });
+  const network = tlsNetwork(() => rules);
+  const connection = await connectRpc(address, host(network, 'web-1', 'agent'));
+  rules = material('member');
+  await expect(connection.call('status', {})).rejects.toThrow('showed no server certificate');
 });

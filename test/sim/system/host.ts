@@ -52,6 +52,8 @@ export class SystemHost {
     { name: 'shop', port: 80, isUp: true },
     { name: 'queue', port: 81, isUp: true },
   ];
+  /** Changes the configuration at the next start or reload. */
+  configure = (config: AgentConfig): AgentConfig => config;
   readonly #ports: SystemHostPorts;
   #agent: Agent | null = null;
   #api: HttpContext | null = null;
@@ -201,7 +203,7 @@ export class SystemHost {
       if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
       return parsed.definition;
     });
-    return { ...config, nodeName: this.name, bind: address, advertise: address, checks };
+    return { ...this.configure(config), nodeName: this.name, bind: address, advertise: address, checks };
   }
 
   /** The check calls this once per run, so the result is recorded here. */

@@ -1,13 +1,12 @@
+import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { hashSecret } from '../../../../proto/acl/secret.ts';
 import type { CallMethod, RpcCalls, RpcPeer } from '../../../../proto/rpc.ts';
-import type { PolicyRule, TokenInput } from '../../../../proto/schema/acl.ts';
+import type { PolicyRule } from '../../../../proto/schema/acl.ts';
 import type { AclCommand } from '../../../../proto/schema/command.ts';
 import type { CommandBody } from '../../../../server/fsm/command.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
 import { identityOf } from '../../fsm-harness.ts';
-
-const management = '11111111-2222-3333-4444-555555555555';
+import { management, putToken } from '../tokens.ts';
 
 /** A cluster of three servers, and calls of an agent `web-1` with a token. */
 async function start() {
@@ -28,23 +27,8 @@ async function start() {
     return until(cluster, handler(params, token === undefined ? peer : { ...peer, token }));
   };
   const write = (command: AclCommand) => call('acl.write', { command }, management);
-  const createToken = async (n: number, name: string, rules: PolicyRule[]) => {
-    const id = `00000000-0000-4000-8000-00000000000${n}`;
-    const policy = { id, name, description: '', rules: '', parsedRules: rules, datacenters: [] };
-    await write({ kind: 'acl.policy.put', v: 1, create: true, policy });
-    const token: TokenInput = {
-      accessorId: id,
-      secretHash: hashSecret(name),
-      description: '',
-      policies: [{ id, name: '' }],
-      serviceIdentities: [],
-      nodeIdentities: [],
-      local: false,
-      expiresInMs: null,
-    };
-    await write({ kind: 'acl.token.put', v: 1, create: true, token });
-    return id;
-  };
+  const createToken = (secret: string, rules: PolicyRule[]) =>
+    until(cluster, putToken(leader.rpc, secret, rules));
   return { cluster, follower: follower!, call, write, createToken };
 }
 
@@ -59,7 +43,7 @@ const journalOf = (node: string) => ({
 test('an agent writes only its own node, and only with a token for it', async () => {
   const { call, createToken, follower } = await start();
   const rule: PolicyRule = { resource: 'node', name: 'web-1', isPrefix: false, access: 'write' };
-  await createToken(1, 'web-1 token', [rule]);
+  await createToken('web-1 token', [rule]);
   const refused = "lacks permission 'node:write' on";
   await expect(call('journal.compare', journalOf('web-1'), undefined)).rejects.toThrow(`${refused} "web-1"`);
   await expect(call('journal.compare', journalOf('db-1'), 'web-1 token')).rejects.toThrow(
@@ -72,7 +56,7 @@ test('an agent writes only its own node, and only with a token for it', async ()
 
 test('a registration needs the rights to the node, the service and what it replaces', async () => {
   const { call, createToken } = await start();
-  await createToken(1, 'web token', [
+  await createToken('web token', [
     { resource: 'node', name: 'ext', isPrefix: true, access: 'write' },
     { resource: 'service', name: 'web', isPrefix: false, access: 'write' },
   ]);
@@ -101,7 +85,7 @@ test('a registration needs the rights to the node, the service and what it repla
 
 test('an agent cannot call methods for servers, and snapshots need the right to everything', async () => {
   const { call } = await start();
-  const identity = { clusterId: 'x', logId: '', voters: [] };
+  const identity = { clusterId: randomUUID(), logId: randomUUID(), voters: [{ id: 'x', address: '' }] };
   await expect(call('server.refill', identity, management)).rejects.toThrow('only servers may call');
   await expect(call('server.remove', { id: 'x', address: '' }, '')).rejects.toThrow("'operator:write'");
   await expect(call('snapshot.restore', { step: 'begin', id: 'x' }, '')).rejects.toThrow("'acl:write'");
@@ -109,7 +93,7 @@ test('an agent cannot call methods for servers, and snapshots need the right to 
 
 test('a new token works at once on a follower that does not have it yet, and a deleted one no longer', async () => {
   const { cluster, call, write, createToken, follower } = await start();
-  const accessorId = await createToken(1, 'new', []);
+  const accessorId = await createToken('new', []);
   await expect(call('acl.resolve', { secret: 'new' }, undefined, follower)).resolves.toMatchObject({
     accessorId,
   });

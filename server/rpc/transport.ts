@@ -1,0 +1,106 @@
+/** The RPC listener of a server, and its connections to the other servers. */
+import { ExpectedError } from '../../proto/errors.ts';
+import type { Endpoint } from '../../proto/host.ts';
+import type { Logger } from '../../proto/logger.ts';
+import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../proto/rpc/client.ts';
+import type { RpcPeer } from '../../proto/rpc.ts';
+import { formatAddress } from '../../proto/text/address.ts';
+import type { AgentConnection, ServerTransport, TransportHost } from '../host.ts';
+import { RpcListener } from './listener.ts';
+import { PeerConnections } from './peer-connections.ts';
+
+/** Open RPC requests may finish within this time when the server stops. */
+const drainMs = 500;
+
+export interface RpcTransportOptions
+  extends Pick<RpcHost, 'clock' | 'random' | 'network' | 'keys' | 'onBug'> {
+  readonly logger: Logger;
+  readonly bind: Endpoint;
+  readonly advertisedHost: string;
+  /** Methods of the agent in this process. */
+  readonly agentHandlers: Handlers;
+  /** See `RpcHost`. */
+  onIdInUse(): void;
+}
+
+export class RpcTransport implements ServerTransport {
+  readonly peerConnections: PeerConnections;
+  /** Connections of agents by the node id that they state, newest first. */
+  readonly #agents = new Map<string, readonly RpcConnection[]>();
+  readonly #localAgent: AgentConnection;
+  readonly #identity: () => RpcPeer;
+  readonly #listener: RpcListener;
+  readonly #advertised: string;
+  #listening: Promise<Endpoint> | null = null;
+
+  constructor(options: RpcTransportOptions, host: TransportHost) {
+    const { clock, random, logger, network } = options;
+    this.#advertised = options.advertisedHost;
+    const rpcHost = makeRpcHost({
+      clock,
+      random,
+      network,
+      identity: () => host.identity(),
+      keys: () => options.keys(),
+      handlers: host.handlers,
+      defer: process.nextTick,
+      onBug: (error, method) => options.onBug(error, method),
+      admit: (serverId, nonce) => this.peerConnections.admit(serverId, nonce),
+      onIdInUse: () => options.onIdInUse(),
+    });
+    this.#identity = () => host.identity();
+    this.#localAgent = localAgentRpc(options.agentHandlers, host);
+    this.peerConnections = new PeerConnections(rpcHost);
+    this.#listener = new RpcListener(rpcHost, {
+      at: options.bind,
+      onConnection: (connection) => {
+        if (connection.peer.kind === 'server') this.peerConnections.use(connection);
+        else this.#addAgent(connection);
+      },
+      onRejected: ({ remote, detail }) =>
+        logger.warn(`refused ${formatAddress(remote)} on the RPC port: ${detail}`),
+    });
+  }
+
+  /** May be called again. Rejects with a Node.js error (`EADDRINUSE` …). */
+  async start(): Promise<Endpoint> {
+    this.#listening ??= this.#listener.start();
+    return { host: this.#advertised, port: (await this.#listening).port };
+  }
+
+  agents(nodeId: string): readonly AgentConnection[] {
+    const connected = this.#agents.get(nodeId) ?? [];
+    return nodeId === this.#identity().nodeId ? [this.#localAgent, ...connected] : connected;
+  }
+
+  announceCluster(clusterId: string): void {
+    this.#listener.announceCluster(clusterId);
+  }
+
+  #addAgent(connection: RpcConnection): void {
+    const { nodeId } = connection.peer;
+    this.#agents.set(nodeId, [connection, ...(this.#agents.get(nodeId) ?? [])]);
+    connection.onUnusable(() => {
+      const left = (this.#agents.get(nodeId) ?? []).filter((each) => each !== connection);
+      if (left.length > 0) this.#agents.set(nodeId, left);
+      else this.#agents.delete(nodeId);
+    });
+  }
+
+  async stop(): Promise<void> {
+    await this.peerConnections.stop();
+    await this.#listener.stop(drainMs);
+  }
+}
+
+/** Calls the agent of this process directly. */
+function localAgentRpc(handlers: Handlers, host: TransportHost): AgentConnection {
+  return {
+    isLocal: true,
+    call: async (method, params) => {
+      const handler = handlers.calls?.[method];
+      if (handler === undefined) throw new ExpectedError('PROTOCOL', `an agent has no method ${method}`);
+      return handler(params as never, host.identity()) as never;
+    },
+  };
+}

@@ -1,0 +1,187 @@
+/** Who may speak for a node: whole agents in virtual time, and a stolen host that states the node id of another one. */
+import { expect, test } from 'vitest';
+import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
+import { WholeSystem } from '../../sim/system/cluster.ts';
+import type { SystemHost } from '../../sim/system/host.ts';
+import { until } from '../cluster.ts';
+import { identityOf } from '../fsm-harness.ts';
+import { deleteToken, putToken, writeNode } from './tokens.ts';
+
+const acl = { defaultPolicy: 'deny', downPolicy: 'deny', keepsTokens: false, tokenTtlMs: 0 } as const;
+const denied = { code: 'PERMISSION_DENIED' };
+
+function setToken(host: SystemHost, agent: string): void {
+  host.configure = (config) => ({ ...config, acl, aclTokens: { ...config.aclTokens, agent } });
+}
+
+/** Three servers and the agent a1. The secret of a node's token is its name; `shared` may write every node. */
+async function start(token = 'a1') {
+  const system = await WholeSystem.create({ seed: 'callers', servers: 3, agents: 1 });
+  const settle = (ms: number) => system.clock.settleFor(ms);
+  const wait = <T>(promise: Promise<T>) => until({ settle }, promise);
+  for (const server of system.servers) {
+    setToken(server, '');
+    server.start();
+  }
+  await settle(8_000);
+  const { rpc } = system.leader!.api!;
+  for (const name of ['a1', 'stolen', 'copy', ''])
+    await wait(putToken(rpc, name || 'shared', [writeNode(name)]));
+  const agent = system.hosts[3]!;
+  setToken(agent, token);
+  agent.start();
+  await settle(7_000);
+  const output = async (node: string) =>
+    (await wait(rpc.call('agent.output', { node, checks: ['shop'] }))).outputs.shop?.output;
+
+  /** Connects to the leader, and answers every question in the name of that node id. */
+  const pose = (node: string, nodeId: string, secret: string) => {
+    const { host } = system.addHost(`host-${system.newNumber()}`, false);
+    const clock = host.boot();
+    const rpcHost = makeRpcHost({
+      clock,
+      random: system.random.fork(host.name),
+      network: system.tcp.ofProcess(host, clock),
+      identity: () => ({ kind: 'agent', node, nodeId, clusterId: '' }),
+      ownToken: () => secret,
+      handlers: {
+        calls: {
+          'agent.token': async () => ({ secret }),
+          'agent.output': async () => ({ outputs: { shop: { output: 'forged', atMs: 1 } } }),
+          'node.claim': async () => ({ holder: { node, address: 'forged' } }),
+        },
+      },
+      onBug: (error) => {
+        throw error;
+      },
+    });
+    return wait(connectRpc({ host: system.leader!.host.site, port: 8300 }, rpcHost));
+  };
+  const startCopy = async (secret: string, waitMs = 8_000) => {
+    const copy = system.addHost('copy', false);
+    copy.host.disk.copyFrom(agent.host.disk);
+    setToken(copy, secret);
+    copy.start();
+    await settle(waitMs);
+    return copy;
+  };
+  const restart = async (host: SystemHost) => {
+    host.end('kill');
+    host.start();
+    await settle(8_000);
+  };
+  return { system, agent, rpc, settle, wait, output, pose, startCopy, restart };
+}
+
+const idOf = ({ api }: SystemHost) => api!.facts.nodeId;
+const claimOf = (node: string, nodeId: string) => ({
+  claim: { node, nodeId, address: '192.0.2.1', instance: 'other', runningMs: 0 },
+  isVerified: true,
+});
+
+test.each([
+  ['no token', 'a1', ''],
+  ['its own token and name', 'stolen', 'stolen'],
+  ['its own token and the other name', 'a1', 'stolen'],
+])('a host with %s cannot answer, write or claim for another node', async (_, name, secret) => {
+  const { agent, wait, output, pose, restart } = await start();
+  const nodeId = idOf(agent);
+  const stolen = await pose(name, nodeId, secret);
+  expect(await output('a1')).toContain('TCP connect');
+  const journal = { identity: identityOf(name, nodeId), journalId: 'j', records: [] };
+  await expect(wait(stolen.call('journal.deliver', journal))).rejects.toMatchObject(denied);
+  await expect(wait(stolen.call('gossip.absences', { absences: [] }))).rejects.toMatchObject(denied);
+  const checks = () => agent.api!.local.checks().map(({ id }) => id);
+  const before = checks();
+  expect((await wait(stolen.call('node.claim', claimOf('a1', nodeId)))).holder?.node).toBe('a1');
+  expect(checks()).toEqual(before);
+  await restart(agent);
+  expect(idOf(agent)).toBe(nodeId);
+});
+
+test('a token for all nodes is not enough to answer for a server', async () => {
+  const { system, output, pose, restart } = await start();
+  const server = system.servers.find(({ isLeader }) => !isLeader)!;
+  const nodeId = idOf(server);
+  await pose(server.name, nodeId, 'shared');
+  expect(await output(server.name)).toContain('TCP connect');
+  await restart(server);
+  expect(idOf(server)).toBe(nodeId);
+});
+
+test('a node id that is not in the catalog yet is held only with a token for the node that claims it', async () => {
+  const { rpc, wait, pose } = await start();
+  await pose('stolen', 'new-id', 'stolen');
+  expect(await wait(rpc.call('node.claim', claimOf('a2', 'new-id')))).toEqual({ holder: null });
+  await pose('a2', 'new-id', 'shared');
+  expect((await wait(rpc.call('node.claim', claimOf('a2', 'new-id')))).holder?.node).toBe('a2');
+});
+
+test('an agent cannot report a failure in the name of another one', async () => {
+  const { agent, wait, pose } = await start();
+  const stolen = await pose('stolen', 'id-stolen', 'stolen');
+  const absence = {
+    node: 'a1',
+    nodeId: idOf(agent),
+    state: 'failed',
+    goneAgoMs: 2,
+    returnedAgoMs: 1,
+  } as const;
+  const report = (declaredBy: string) =>
+    wait(stolen.call('gossip.absences', { absences: [{ ...absence, evidence: { declaredBy } }] }));
+  await expect(report('s1')).rejects.toMatchObject(denied);
+  await expect(report('stolen')).resolves.toEqual({});
+});
+
+test.each(['copy', 'a1', ''])('a copied host with the token "%s" takes a new node id', async (secret) => {
+  const { agent, startCopy } = await start();
+  const nodeId = idOf(agent);
+  expect(idOf(await startCopy(secret))).not.toBe(nodeId);
+  expect(idOf(agent)).toBe(nodeId);
+});
+
+test('a copy with a token for another name gives up the id even if it has been running longer', async () => {
+  const { agent, settle, startCopy } = await start();
+  const nodeId = idOf(agent);
+  agent.end('kill');
+  const copy = await startCopy('copy', 1_000);
+  expect(idOf(copy)).toBe(nodeId);
+  agent.start();
+  await settle(15_000);
+  expect(idOf(agent)).toBe(nodeId);
+  expect(idOf(copy)).not.toBe(nodeId);
+});
+
+test('without a leader, a copy is detected and a stolen host still displaces no agent', async () => {
+  const { system, agent, settle, pose, startCopy, restart } = await start();
+  const nodeId = idOf(agent);
+  await pose('a1', nodeId, 'stolen');
+  for (const server of system.servers.filter(({ isLeader }) => !isLeader)) server.end('kill');
+  await settle(5_000);
+  expect(system.leader).toBeUndefined();
+  await restart(agent);
+  expect(idOf(await startCopy('copy'))).not.toBe(nodeId);
+  expect(idOf(agent)).toBe(nodeId);
+});
+
+test('on an open connection, an agent answers from when its token is set until it is deleted', async () => {
+  const { agent, rpc, settle, wait, output } = await start('');
+  await expect(output('a1')).rejects.toMatchObject({ code: 'NOT_FOUND' });
+  setToken(agent, 'a1');
+  await wait(agent.reload());
+  expect(await output('a1')).toContain('TCP connect');
+  await wait(deleteToken(rpc, 'a1'));
+  await settle(500);
+  await expect(output('a1')).rejects.toMatchObject({ code: 'NOT_FOUND' });
+});
+
+test('a verified agent that is paused times out, and a silent unverified one is not found', async () => {
+  for (const [token, code] of [
+    ['a1', 'TIMEOUT'],
+    ['stolen', 'NOT_FOUND'],
+  ]) {
+    const { agent, output } = await start(token);
+    agent.pause();
+    await expect(output('a1')).rejects.toMatchObject({ code });
+  }
+});

@@ -1,0 +1,211 @@
+/** Calls every RPC method as every kind of caller, with `default_policy: deny`. */
+import { randomUUID } from 'node:crypto';
+import { expect, test, vi } from 'vitest';
+import { isExpected } from '../../../proto/errors.ts';
+import type { ParamsOf, RpcMethod, RpcPeer } from '../../../proto/rpc.ts';
+import type { PolicyRule } from '../../../proto/schema/acl.ts';
+import { TestCluster, type TestServer, until } from '../cluster.ts';
+import { identityOf, membershipOf } from '../fsm-harness.ts';
+import { deleteToken, management, putToken, tokenOf, writeNode } from './tokens.ts';
+
+const web: RpcPeer = { kind: 'agent', node: 'web-1', nodeId: 'id-web-1', clusterId: '' };
+const peers = {
+  server: { ...web, kind: 'server' },
+  local: { ...web, inProcess: true },
+  anonymousAtServer: { ...web, inProcess: true, token: '' },
+  anonymous: web,
+  deletedToken: { ...web, token: 'deleted' },
+  agent: { ...web, token: 'web-1' },
+  otherAgent: { ...web, node: 'db-1', nodeId: 'id-db-1', token: 'db-1' },
+  /** Has the token of db-1, and states the node id of web-1. */
+  posingAgent: { ...web, node: 'db-1', token: 'db-1' },
+  reader: { ...web, token: 'reader' },
+  operator: { ...web, token: 'operator' },
+  management: { ...web, token: management },
+} satisfies Record<string, RpcPeer>;
+type Who = keyof typeof peers;
+
+const anyone = Object.keys(peers) as Who[];
+const validTokens = anyone.filter((who) => who !== 'deletedToken');
+const servers: Who[] = ['server', 'local'];
+const managers: Who[] = [...servers, 'management'];
+const operators: Who[] = [...managers, 'operator'];
+const readers: Who[] = [...operators, 'reader'];
+const ownNode: Who[] = [...managers, 'agent'];
+const agents: Who[] = [...ownNode, 'otherAgent'];
+
+const node = 'web-1';
+const member = { node, nodeId: web.nodeId };
+const journal = { identity: identityOf(node, web.nodeId), journalId: 'j', revision: 0 };
+const clusterIdentity = { clusterId: randomUUID(), logId: randomUUID(), voters: [{ id: 'x', address: '' }] };
+const filter = {
+  kinds: [],
+  nodes: [],
+  services: [],
+  checks: [],
+  statuses: [],
+  tags: [],
+  labels: [],
+  expression: '',
+};
+const match = { node, service: '', check: '', tag: '', labels: {} };
+const silence = { id: 's', by: '', reason: '', match, startMs: null, durationMs: 1_000, recurring: null };
+const config = {
+  cleanupDeadServers: true,
+  lastContactThresholdMs: 500,
+  maxTrailingLogs: 250,
+  minQuorum: 0,
+  serverStabilizationTimeMs: 0,
+};
+const deregister = { kind: 'catalog.deregister', v: 1, node, serviceId: '', checkId: 'x' } as const;
+const claim = { ...member, address: '', instance: '', runningMs: 0 };
+
+/** Who is not refused, and valid parameters. What a read returns to a token is tested with its method. */
+const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
+  'acl.bootstrap': [anyone, { token: tokenOf('first') }],
+  'acl.list': [managers, {}],
+  'acl.resolve': [anyone, { secret: 'reader' }],
+  'acl.self': [anyone, { secret: 'reader' }],
+  'acl.write': [managers, { command: { kind: 'acl.policy.delete', v: 1, id: 'x' } }],
+  'agent.maintenance': [managers, { node, service: '', enable: true, reason: '' }],
+  'agent.output': [ownNode, { node, checks: ['serfHealth'] }],
+  'agent.run': [managers, { node, check: 'x' }],
+  'agent.token': [servers, {}],
+  'agent.values': [ownNode, { node, check: 'serfHealth' }],
+  'autopilot.config': [readers, {}],
+  'autopilot.configure': [operators, { config, ifIndex: null }],
+  'bootstrap.status': [servers, {}],
+  'bootstrap.take': [servers, clusterIdentity],
+  'catalog.indexes': [validTokens, { query: { of: 'nodes' }, after: 0 }],
+  'catalog.query': [validTokens, { query: { of: 'nodes' }, mode: 'default', maxStaleMs: null }],
+  'catalog.write': [ownNode, { body: deregister, idempotencyKey: null }],
+  'cursor.acknowledge': [managers, { name: 'pager', offset: 0 }],
+  'cursor.list': [validTokens, {}],
+  'cursor.remove': [managers, { name: 'pager' }],
+  'events.history': [ownNode, { node, check: '', sinceMs: 0 }],
+  'events.read': [managers, { after: 0, logId: '', filter, cursor: 'mail' }],
+  'events.serviceHistory': [managers, { name: 'shop', sinceMs: 0 }],
+  'gossip.absences': [agents, { absences: [] }],
+  'gossip.evidence': [ownNode, { node: 'x', nodeId: 'x', incarnation: 1, evidence: { declaredBy: node } }],
+  'journal.compare': [ownNode, { ...journal, services: [], checks: [] }],
+  'journal.deliver': [ownNode, { ...journal, records: [] }],
+  'journal.digest': [ownNode, { ...journal, digest: '' }],
+  'leader.time': [anyone, {}],
+  'leader.transfer': [operators, { to: 'x' }],
+  'node.claim': [anyone, { claim, isVerified: false }],
+  'notify.acknowledge': [operators, { incident: 'x', node: '', check: '', by: 'me', signature: null }],
+  'notify.failed': [readers, {}],
+  'notify.retry': [operators, {}],
+  'notify.status': [readers, {}],
+  'outage.list': [agents, {}],
+  'raft.messages': [servers, { messages: [] }],
+  'server.health': [readers, {}],
+  'server.leave': [servers, { nodeId: 'x' }],
+  'server.list': [readers, { stale: true }],
+  'server.promote': [operators, { id: 'x', address: '' }],
+  'server.refill': [servers, clusterIdentity],
+  'server.remove': [operators, { id: 'x', address: '' }],
+  'silence.list': [readers, {}],
+  'silence.put': [operators, { silence }],
+  'silence.remove': [operators, { id: 's' }],
+  'snapshot.read': [
+    servers,
+    { meta: { index: 1, term: 1, membership: membershipOf([]), membershipIndex: 0 }, position: 0 },
+  ],
+  'snapshot.restore': [managers, { step: 'begin', id: 'x' }],
+  'snapshot.save': [managers, { stale: false }],
+  status: [anyone, {}],
+};
+
+const operatorRule = (access: 'read' | 'write'): PolicyRule => ({
+  resource: 'operator',
+  name: '',
+  isPrefix: false,
+  access,
+});
+
+async function start() {
+  const cluster = new TestCluster('dispatch');
+  const leader = await cluster.grow(3, { acl: { defaultPolicy: 'deny', initialManagement: management } });
+  leader.gossip.setMember(node);
+  await cluster.settle(2_000);
+  const rules = {
+    'web-1': writeNode('web-1'),
+    'db-1': writeNode('db-1'),
+    deleted: writeNode(''),
+    reader: operatorRule('read'),
+    operator: operatorRule('write'),
+  };
+  for (const [secret, rule] of Object.entries(rules))
+    await until(cluster, putToken(leader.rpc, secret, [rule]));
+  await until(cluster, deleteToken(leader.rpc, 'deleted'));
+  await cluster.settle(500);
+  return { cluster, leader, follower: cluster.servers.find((server) => server !== leader)! };
+}
+
+const shared = await start();
+
+/** A message has no answer, so this looks whether its handler asks for the state of Raft or passes it something. */
+function isHandled({ consensus }: TestServer, send: () => void): boolean {
+  const spies = [vi.spyOn(consensus.raftNode, 'receive'), vi.spyOn(consensus.raftNode, 'softState', 'get')];
+  send();
+  const wasUsed = spies.some(({ mock }) => mock.calls.length > 0);
+  vi.restoreAllMocks();
+  return wasUsed;
+}
+
+async function isAllowed(server: TestServer, method: RpcMethod, peer: RpcPeer): Promise<boolean> {
+  const { calls, messages, streams } = server.handlers!;
+  const params = table[method][1] as never;
+  if (method in messages)
+    return isHandled(server, () => messages[method as keyof typeof messages](params, peer));
+  try {
+    if (method in calls) await calls[method as keyof typeof calls](params, peer);
+    else
+      for await (const _ of streams[method as keyof typeof streams](
+        params,
+        peer,
+        new AbortController().signal,
+      ))
+        break;
+    return true;
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    if (error.message.includes('bootstrap no longer allowed')) return true;
+    return error.code !== 'PERMISSION_DENIED' && error.code !== 'TOKEN_UNKNOWN';
+  }
+}
+
+test.each(Object.keys(table) as RpcMethod[])('%s is refused to all but its callers', async (method) => {
+  for (const server of [shared.leader, shared.follower]) {
+    const allowed: Who[] = [];
+    for (const who of anyone)
+      if (await until(shared.cluster, isAllowed(server, method, peers[who]))) allowed.push(who);
+    expect(allowed.sort()).toEqual(table[method][0].toSorted());
+  }
+});
+
+test('a follower that is behind accepts a new token, and the leader refuses a deleted one', async () => {
+  const { cluster, leader, follower } = await start();
+  const list = (token: string) => follower.handlers!.calls['silence.list']({}, { ...web, token });
+  const others = cluster.servers.filter((server) => server !== follower).map(({ name }) => name);
+  cluster.network.partition([[follower.name], others]);
+  await until(cluster, putToken(leader.rpc, 'new', [operatorRule('read')]));
+  await until(cluster, deleteToken(leader.rpc, 'reader'));
+  cluster.network.heal();
+  expect(await until(cluster, Promise.allSettled([list('new'), list('reader')]))).toMatchObject([
+    { value: { silences: [] } },
+    { reason: { code: 'TOKEN_UNKNOWN' } },
+  ]);
+});
+
+test('an open stream ends when its token is deleted', async () => {
+  const { cluster, leader } = await start();
+  await until(cluster, putToken(leader.rpc, 'backup', [{ ...operatorRule('write'), resource: 'acl' }]));
+  const items = leader.rpc
+    .stream('snapshot.save', { stale: true }, { token: 'backup' })
+    [Symbol.asyncIterator]();
+  await until(cluster, items.next());
+  await until(cluster, deleteToken(leader.rpc, 'backup'));
+  await expect(until(cluster, items.next())).rejects.toMatchObject({ code: 'TOKEN_UNKNOWN' });
+});
