@@ -52,9 +52,17 @@ export function isUp(member: Pick<GossipMember, 'state'>): boolean {
   return isReachable(member) || member.state === 'leaving';
 }
 
-/** The member with this node id. After a rename gossip has two members with this id; the one that runs is returned. */
-export function memberWithId(gossip: Pick<GossipView, 'members'>, id: string): GossipMember | undefined {
+/**
+ * The member with this node id. After a rename gossip has two members with this id; the one that runs is returned. Any member can
+ * announce any id, so if both run, it is the one whose name the catalog has for the id.
+ */
+export function memberWithId(
+  gossip: Pick<GossipView, 'members'>,
+  id: string,
+  catalogName: string | undefined,
+): GossipMember | undefined {
   const members = gossip.members().filter((member) => member.id === id);
+  const known = members.find((member) => member.name === catalogName && isReachable(member));
   // Newer names come later in the list.
-  return members.findLast(isReachable) ?? members.findLast(isUp) ?? members.at(-1);
+  return known ?? members.findLast(isReachable) ?? members.findLast(isUp) ?? members.at(-1);
 }

@@ -23,7 +23,7 @@ import { isRecovering } from './consensus/recover-quorum.ts';
 import { transferLeadership } from './consensus/transfer-leadership.ts';
 import { backfillEvents } from './events/backfill.ts';
 import type { Applied, Fsm } from './fsm/fsm.ts';
-import type { GossipView } from './gossip-view.ts';
+import { type GossipView, memberWithId } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import { LeaderTasks, type LeaderTasksLimits } from './leader/leader-tasks.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
@@ -406,8 +406,12 @@ export class Server {
     for (const [id, text] of Object.entries(membership?.addresses ?? {})) {
       if (text !== '') addresses.set(id, parseAddress(text, defaultPort));
     }
-    for (const member of this.#ports.gossip.members()) {
-      if (member.server !== null && isReachable(member)) addresses.set(member.id, member.server.rpc);
+    const servers = this.#ports.gossip
+      .members()
+      .filter((member) => member.server !== null && isReachable(member));
+    for (const { id } of servers) {
+      const name = this.#consensus?.fsm.state.catalog.nodeById(id)?.name;
+      addresses.set(id, memberWithId({ members: () => servers }, id, name)!.server!.rpc);
     }
     for (const [id, address] of addresses) {
       if (id !== '' && id !== this.id) this.#transport.peerConnections.setAddress(id, address);

@@ -29,6 +29,8 @@ export interface AutopilotPorts {
   readonly raftNode: AutopilotRaft;
   /** The servers of the committed Raft configuration. */
   servers(): ReadonlyMap<ServerId, KnownServer>;
+  /** Name of the node with this id in the catalog. */
+  catalogName(id: ServerId): string | undefined;
   /** Servers that an operator removed; they are not added again. */
   bannedServers(): ReadonlySet<ServerId>;
   /** The settings of an operator; null if there are none. */
@@ -344,7 +346,7 @@ export class Autopilot {
   }
 
   #memberOf(id: ServerId): GossipMember | undefined {
-    return memberWithId(this.#ports.gossip, id);
+    return memberWithId(this.#ports.gossip, id, this.#ports.catalogName(id));
   }
 }
 

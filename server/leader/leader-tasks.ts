@@ -104,6 +104,7 @@ export class LeaderTasks {
         identity,
         raftNode,
         servers: () => fsm.state.servers,
+        catalogName: (id) => fsm.state.catalog.nodeById(id)?.name,
         bannedServers: () => fsm.state.bannedServers,
         config: () => fsm.state.autopilot?.config ?? null,
         commandLevel: () => fsm.state.level,

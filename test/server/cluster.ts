@@ -101,6 +101,8 @@ export class TestServer {
   readonly config: ServerConfig;
   /** All commands that this server has applied since its first start. */
   readonly events: HealthEvent[] = [];
+  /** Where it would connect to each of the other servers, by id. */
+  readonly dialedHosts = new Map<string, string>();
   halted: Error | null = null;
   id = '';
   handlers: RpcHandlers | null = null;
@@ -222,7 +224,7 @@ export class TestServer {
     this.handlers = host.handlers;
     return {
       peerConnections: {
-        setAddress() {},
+        setAddress: (id, address) => void this.dialedHosts.set(id, address.host),
         forget() {},
         send: (to, messages) => this.#send(host.identity(), process, to, messages),
         rpc: (to) => this.#rpc(host, process, to),

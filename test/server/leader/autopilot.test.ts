@@ -264,3 +264,13 @@ test('a server that was removed does not return with the next change', async () 
   expect(learners).toEqual([late.id]);
   expect(voters).not.toContain(leaving.id);
 });
+
+test('a member that announces the node id of a running server does not replace its address', async () => {
+  const cluster = new TestCluster('posing');
+  const leader = await cluster.grow(3);
+  await cluster.settle(2_000);
+  const { id, name } = cluster.servers.find((server) => server !== leader)!;
+  leader.gossip.setMember('stolen', { id, server: { rpc: { host: 'stolen', port: 8300 }, expect: 3 } });
+  await cluster.settle(5_000);
+  expect([leader.dialedHosts.get(id), leader.raft!.membership.addresses[id]]).toEqual([name, `${name}:8300`]);
+});
