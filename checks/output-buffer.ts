@@ -57,7 +57,8 @@ export class OutputBuffer {
   }
 }
 
-const cutLine = /\n\.\.\. cut \d+ of \d+ bytes \.\.\.\n/;
+/** Matches the lines that mark a cut. */
+export const cutLine = /\n\.\.\. cut \d+ of \d+ bytes \.\.\.\n/g;
 
 /** Removes the line that marks a cut, and the incomplete words before and after it. */
 export function removeCut(text: string): string {

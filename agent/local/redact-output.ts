@@ -1,11 +1,9 @@
-/** Removes secrets from the output of checks: values of `${env:…}` and `${file:…}` references, and passwords in URLs. */
+/** Hides secrets in the output of checks: those of the configuration, and the credentials in the definition of the check. */
+import { cutLine } from '../../checks/output-buffer.ts';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
-import { hideUrlPasswords } from '../../proto/text/redact.ts';
-
-/** Shorter values also occur in normal words. */
-const secretLengthMin = 4;
-const replacement = '(hidden)';
+import { type Redact, redactor } from '../../proto/text/redact.ts';
+import { credentialsIn, credentialsInArgs } from '../../proto/text/secrets.ts';
 
 /** `secrets` is called for each run, because a reload may change them. */
 export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonly string[]): CheckTypes {
@@ -18,17 +16,20 @@ export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonl
 function redacted(checkType: CheckType<CheckSpec>, secrets: () => readonly string[]): CheckType<CheckSpec> {
   return {
     run: async (spec, context) => {
-      const result = await checkType.run(spec, context);
-      return { ...result, output: redactText(result.output, secrets()) };
+      // After a reload during the run, the output may have old and new secrets.
+      const atStart = [...secrets(), ...credentialsOf(spec)];
+      const redact: Redact = (text, cuts) => redactor([...new Set([...atStart, ...secrets()])])(text, cuts);
+      const result = await checkType.run(spec, { ...context, redact });
+      return { ...result, output: redact(result.output, cutLine) };
     },
   };
 }
 
-export function redactText(text: string, secrets: readonly string[]): string {
-  const clean = secrets
-    .filter((secret) => secret.length >= secretLengthMin)
-    .flatMap((secret) => [secret, encodeURIComponent(secret)])
-    .toSorted((a, b) => b.length - a.length)
-    .reduce((rest, secret) => rest.replaceAll(secret, replacement), text);
-  return hideUrlPasswords(clean);
+/** Checks from the HTTP API are not in the configuration. */
+function credentialsOf(spec: CheckSpec): string[] {
+  return [
+    ...('url' in spec ? credentialsIn([['url', spec.url], ...spec.headers]) : []),
+    ...('env' in spec ? credentialsIn(Object.entries(spec.env)) : []),
+    ...('args' in spec ? credentialsInArgs(spec.args) : []),
+  ];
 }

@@ -2,6 +2,8 @@
  * What the checks of this agent have measured within the last day, for charts: the time that each run took, and the metrics in its
  * output. Kept in memory only, so a restart of the agent clears it. One value takes 3 KB, all together at most 1.6 MB.
  */
+
+import { LRUCache } from 'lru-cache';
 import type { Metric } from '../../checks/perfdata.ts';
 import type { RunReport } from '../../checks/reports.ts';
 import type { Clock } from '../../proto/host.ts';
@@ -25,8 +27,8 @@ interface Value {
 
 export class ValueHistory {
   readonly #clock: Pick<Clock, 'wallMs'>;
-  /** By check id and name. The one that was measured last is the last. */
-  readonly #values = new Map<string, Value>();
+  /** By check id and name. */
+  readonly #values = new LRUCache<string, Value>({ max: valuesMax });
 
   constructor(clock: Pick<Clock, 'wallMs'>) {
     this.#clock = clock;
@@ -49,9 +51,7 @@ export class ValueHistory {
       rings: resolutions.map(({ stepMs, steps }) => new Ring(stepMs, steps)),
     };
     known.latest = latest;
-    this.#values.delete(key);
     this.#values.set(key, known);
-    if (this.#values.size > valuesMax) this.#values.delete(this.#values.keys().next().value!);
     for (const ring of known.rings) ring.add(this.#clock.wallMs(), value);
   }
 
@@ -59,6 +59,7 @@ export class ValueHistory {
   of(check: string): ValueSeries[] {
     const nowMs = this.#clock.wallMs();
     return [...this.#values.values()]
+      .reverse()
       .filter((value) => value.check === check)
       .map(({ name, latest, rings }) => ({
         name,

@@ -1,5 +1,6 @@
 /** What the runner needs of a check type: it runs a spec and returns a result. */
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
+import type { Redact } from '../../proto/text/redact.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
 import type { Metric } from '../perfdata.ts';
 import type { ResultStatus } from '../status-machine.ts';
@@ -20,6 +21,8 @@ export interface RunContext {
   readonly outputBytesMax: number;
   /** Aborts when the agent stops or the check is removed. The result is then ignored. */
   readonly signal: AbortSignal;
+  /** The whole output is redacted after the run. This is for a check type that truncates text without an `OutputBuffer`. */
+  readonly redact?: Redact;
 }
 
 /** Has no state between runs. Expected failures, such as a refused connection, are critical results; only bugs throw. */

@@ -5,7 +5,7 @@ import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { firstBytes, textOf } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
-import { type CheckResult, type CheckType, critical } from './check-type.ts';
+import { type CheckResult, type CheckType, critical, type RunContext } from './check-type.ts';
 import { assertResponse, bodyAssertedBytesMax, needsBody } from './http-assertion.ts';
 import { withAdvice } from './network-failure.ts';
 
@@ -21,7 +21,8 @@ type HttpSpec = SpecOf<'http'>;
 
 export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs'>): CheckType<HttpSpec> {
   return {
-    async run(spec, { timeoutMs, outputBytesMax, signal }) {
+    async run(spec, context) {
+      const { timeoutMs, outputBytesMax, signal } = context;
       const startedAtMs = clock.nowMs();
       try {
         const response = await http.request({
@@ -36,7 +37,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           tls: spec.tls,
           signal,
         });
-        return resultOf(spec, response, clock.nowMs() - startedAtMs, clock.wallMs(), outputBytesMax);
+        return resultOf(spec, response, clock.nowMs() - startedAtMs, clock.wallMs(), context);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         // Go's format: Get "http://…": reason
@@ -71,13 +72,14 @@ function resultOf(
   response: HttpResponse,
   latencyMs: number,
   wallMs: number,
-  outputBytesMax: number,
+  { outputBytesMax, redact = (text) => text }: RunContext,
 ): CheckResult {
   const { status, statusText, bodyError } = response;
   const failures = assertResponse(assertion, { response, latencyMs, wallMs });
-  const body = textOf(firstBytes(response.body, outputBytesMax));
+  const kept = textOf(firstBytes(response.body, outputBytesMax));
+  const body = response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
   const lines = [
-    ...failures.map((failure) => failure.text),
+    ...failures.map((failure) => redact(failure.text, /….*/g)),
     `HTTP ${method} ${url}: ${status} ${statusText || STATUS_CODES[status] || ''} Output: ${body}`,
     ...(bodyError ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];

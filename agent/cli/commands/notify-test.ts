@@ -14,6 +14,7 @@ import {
 } from '../../../server/notify/text/templates.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
+import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
 import { toPlain, valueAt } from '../../config/sources/source-tree.ts';
 import { collect, printJson, type SharedOptions, userName, withFormat } from '../common-options.ts';
 import { realReceiverHost } from '../daemon/receiver-host.ts';
@@ -50,8 +51,11 @@ export function testCommand(io: Io): Command {
 }
 
 async function test(name: string, options: Options, io: Io): Promise<void> {
-  const { receiver: config, settings } = await findReceiver(name, options.config, io);
-  const receiver = makeReceiver(config, realReceiverHost());
+  const { receiver: config, settings, secrets } = await findReceiver(name, options.config, io);
+  const receiver = makeReceiver(
+    config,
+    realReceiverHost(() => secrets),
+  );
   const first = sample(name, settings, options.severity, io);
   await send(first);
   if (options.resolve) await send(resolvedSample(first, settings.templates ?? {}));
@@ -70,7 +74,7 @@ async function findReceiver(
   name: string,
   paths: readonly string[],
   io: Io,
-): Promise<{ receiver: ReceiverConfig; settings: NotifySettings }> {
+): Promise<{ receiver: ReceiverConfig; settings: NotifySettings; secrets: readonly string[] }> {
   const { tree, problems } = await loadConfig({ paths, flags: {}, partial: true });
   const printAll = async (found: readonly Problem[]) => {
     for (const problem of found) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
@@ -90,7 +94,7 @@ async function findReceiver(
   }
   // Such as a variable that is not set here. For other receivers it does not matter.
   await printAll(problems.filter(({ key }) => key.startsWith(`notify.receivers[${index}]`)));
-  return { receiver, settings };
+  return { receiver, settings, secrets: collectSecrets(tree) };
 }
 
 function sample(

@@ -2,18 +2,20 @@
 
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { connectTcp } from '../../../checks/host/network/connect.ts';
-import { hostHttp } from '../../../checks/host/network/http.ts';
+import { proxyFromEnvironment } from '../../../checks/host/network/http-proxy.ts';
 import { networkError } from '../../../checks/host/network/network-error.ts';
 import { secureContext } from '../../../checks/host/network/trusted-cas.ts';
 import { hostSpawner } from '../../../checks/host/process/spawner.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import type { ReceiverHost } from '../../../server/notify/receivers/host.ts';
+import { receiverHttp } from './receiver-http.ts';
 
-export function realReceiverHost(): ReceiverHost {
+export function realReceiverHost(secrets: ReceiverHost['secrets']): ReceiverHost {
   const lookup = hostLookup();
   return {
     clock: hostClock(),
-    http: hostHttp(lookup),
+    request: receiverHttp(lookup, proxyFromEnvironment(process.env)),
+    secrets,
     spawner: hostSpawner(),
     connect: async (target, signal) => {
       try {

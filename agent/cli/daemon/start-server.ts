@@ -11,26 +11,26 @@ import { DeferredGossipView } from './gossip-adapter.ts';
 
 const tickMs = 100;
 
-/** The code of the receivers is only loaded by servers that have some. */
-const makeHostReceiver: NotifyPorts['makeReceiver'] = async (config) => {
-  const { makeReceiver } = await import('../../../server/notify/receivers/index.ts');
-  const { realReceiverHost } = await import('./receiver-host.ts');
-  return makeReceiver(config, realReceiverHost());
-};
-
-const pingTimeoutMs = 10_000;
-
-async function ping(url: string): Promise<void> {
-  const { realReceiverHost } = await import('./receiver-host.ts');
-  const request = { method: 'GET', url, headers: [], body: '', timeoutMs: pingTimeoutMs };
-  const { status } = await realReceiverHost().http.request({ ...request, bodyBytesMax: 0, redirectsMax: 3 });
-  if (status < 200 || status > 299) throw new Error(`HTTP ${status}`);
+/** The code of the receivers, with undici, is only loaded by servers that use it. */
+function realReceivers(context: ServerContext): Pick<NotifyPorts, 'makeReceiver' | 'ping'> {
+  const loadHost = async () =>
+    (await import('./receiver-host.ts')).realReceiverHost(() => context.currentConfig().secrets);
+  return {
+    async makeReceiver(config) {
+      const { makeReceiver } = await import('../../../server/notify/receivers/index.ts');
+      return makeReceiver(config, await loadHost());
+    },
+    async ping(url) {
+      const { ping } = await import('../../../server/notify/receivers/ping.ts');
+      await ping(url, await loadHost());
+    },
+  };
 }
 
 /** The simulator has its own receivers. */
 export async function startServer(
   context: ServerContext,
-  makeReceiver: NotifyPorts['makeReceiver'] = makeHostReceiver,
+  makeReceiver: NotifyPorts['makeReceiver'] = realReceivers(context).makeReceiver,
 ): Promise<ListeningServer> {
   const { config, folder, disk, clock, random, logger, identity } = context;
   const gossip = new DeferredGossipView(random);
@@ -77,7 +77,7 @@ export async function startServer(
       );
       return transport;
     },
-    notify: { config: () => context.currentConfig().notify, makeReceiver, ping },
+    notify: { config: () => context.currentConfig().notify, makeReceiver, ping: realReceivers(context).ping },
     defer: (run) => context.defer(run),
     onHalt: (error) => context.onHalt(error),
   });

@@ -11,25 +11,17 @@ import {
   type HttpResponse,
   NetworkError,
 } from '../../../proto/check-host.ts';
-import type { Endpoint } from '../../../proto/host.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { certificateOf } from './certificates.ts';
-import { connectTcp, connectUnix, startTls } from './connect.ts';
+import { connectUnix } from './connect.ts';
 import { unlessAborted, withinDeadline } from './deadline.ts';
 import { readBody } from './http-body.ts';
-import {
-  basicAuthorization,
-  openTunnel,
-  type ProxyFor,
-  proxyFromEnvironment,
-  proxyHeaders,
-} from './http-proxy.ts';
+import { connectToUrl, defaultTls, endpointOf } from './http-connect.ts';
+import { basicAuthorization, type ProxyFor, proxyFromEnvironment, proxyHeaders } from './http-proxy.ts';
 import { Http1Reader } from './http1-reader.ts';
 import { joinHeaders, unlessClosed, withSession } from './http2.ts';
 import { networkError } from './network-error.ts';
-import { tlsOptions } from './tls-options.ts';
 
 export function hostHttp(lookup: Lookup, proxyFor: ProxyFor = proxyFromEnvironment(process.env)): HttpClient {
   return {
@@ -120,33 +112,14 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
   }
 }
 
-async function connect(
+function connect(
   request: HttpRequest,
   url: URL,
   proxy: URL | null,
   { lookup, signal }: Context,
 ): Promise<Socket> {
   if (request.socketPath !== undefined) return connectUnix(request.socketPath, signal);
-  const target = endpointOf(url);
-  const socket =
-    proxy === null ? await connectTcp(target, lookup, signal) : await connectToProxy(proxy, lookup, signal);
-  if (url.protocol !== 'https:') return socket;
-  if (proxy !== null) await openTunnel(socket, formatAddress(target), proxy, signal);
-  const options = await tlsOptions(tlsSettings(request), target.host);
-  return startTls(socket, { ...options, ALPNProtocols: ['h2', 'http/1.1'] }, signal);
-}
-
-async function connectToProxy(proxy: URL, lookup: Lookup, signal: AbortSignal): Promise<Socket> {
-  if (proxy.protocol === 'socks5:') throw new NetworkError('PROXY', 'SOCKS proxies are not supported');
-  const endpoint = endpointOf(proxy);
-  try {
-    const socket = await connectTcp(endpoint, lookup, signal);
-    if (proxy.protocol === 'http:') return socket;
-    return await startTls(socket, await tlsOptions(defaultTls, endpoint.host), signal);
-  } catch (error) {
-    const { code, message } = networkError(error, 'tcp', endpoint);
-    throw new NetworkError(code, `proxyconnect tcp: ${message}`);
-  }
+  return connectToUrl(url, { proxy, tls: request.tls, protocols: ['h2', 'http/1.1'], lookup, signal });
 }
 
 type Exchanged = Omit<HttpResponse, 'certificate'>;
@@ -205,13 +178,6 @@ async function exchangeHttp2(
     return { status: Number(response[':status']), statusText: '', headers: response, ...body };
   });
 }
-
-function endpointOf(url: URL): Endpoint {
-  const host = url.hostname.replace(/^\[|\]$/g, '');
-  return { host, port: Number(url.port) || (url.protocol === 'https:' ? 443 : 80) };
-}
-
-const defaultTls: TlsSettings = { serverName: '', skipVerify: false, caFile: '', certFile: '', keyFile: '' };
 
 function tlsSettings({ tls }: HttpRequest): TlsSettings {
   return tls ?? defaultTls;

@@ -5,6 +5,7 @@
 import { constants, createHash, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import tls from 'node:tls';
+import { LRUCache } from 'lru-cache';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { cachedFile } from '../dns/resolver-files.ts';
 
@@ -41,8 +42,7 @@ const asGo: tls.SecureContextOptions = {
 };
 
 /** Loading a host's 150 authorities takes 0.1 s, so the contexts are cached. */
-const contextsMax = 16;
-const contexts = new Map<string, tls.SecureContext>();
+const contexts = new LRUCache<string, tls.SecureContext>({ max: 16 });
 
 /** The files are read for every run, so that a renewed certificate is used at once. */
 export async function secureContext({ caFile, certFile, keyFile }: TlsSettings): Promise<tls.SecureContext> {
@@ -55,7 +55,6 @@ export async function secureContext({ caFile, certFile, keyFile }: TlsSettings):
   let context = contexts.get(id);
   if (context === undefined) {
     context = tls.createSecureContext({ ca, cert, key, ...asGo });
-    if (contexts.size === contextsMax) contexts.delete(contexts.keys().next().value!);
     contexts.set(id, context);
   }
   return context;

@@ -3,16 +3,14 @@
  * SIGKILL. Processes that are left in the group when the program ends are killed. `checks/script/orphan-reaper.ts` finds processes
  * that have left the group.
  */
-import type { ChildProcess } from 'node:child_process';
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import os from 'node:os';
 import type { Readable } from 'node:stream';
-import type { ResultPromise } from 'execa';
 import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult, Timer } from '../../../proto/host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { afterRunning } from '../../../proto/running-time.ts';
 import { OutputBuffer } from '../../output-buffer.ts';
+import { startProcess } from './start-process.ts';
 
 /** Loaded for the first program, to save memory in agents without scripts. */
 const loadExeca = lazyImport(() => import('execa'));
@@ -45,7 +43,7 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
   const startedAtMs = performance.now();
   const output = new OutputBuffer(request.outputBytesMax);
   const [program, ...args] = withLimits(request.argv, request.limits);
-  const { child, error } = await start(() =>
+  const { child, error } = await startProcess(() =>
     execa(program!, args, {
       ...(request.cwd === undefined ? {} : { cwd: request.cwd }),
       ...(request.uid === undefined ? {} : { uid: request.uid }),
@@ -85,36 +83,6 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
 }
 
 type Exit = Pick<SpawnResult, 'exitCode' | 'signal'>;
-type Child = ChildProcess & { readonly pid: number; readonly stdout: Readable; readonly stderr: Readable };
-/** The child is inside an object, because a process of execa is also a promise that resolves when it ends. */
-type Started =
-  | { readonly child: Child; readonly error: null }
-  | { readonly child: null; readonly error: Error };
-
-async function start(spawn: () => ResultPromise): Promise<Started> {
-  let spawnError: Error | undefined;
-  const onProcess = (message: unknown) => {
-    const { process } = message as { readonly process: ChildProcess };
-    process.on('error', (error) => {
-      spawnError ??= error;
-    });
-  };
-  // Without free file descriptors Node.js creates a process without streams. Execa then throws another error, and the real one is an
-  // event of that process, which is only available through this channel.
-  subscribe('child_process', onProcess);
-  let failed: Promise<{ readonly cause?: unknown }>;
-  try {
-    const child = spawn();
-    if (child.pid !== undefined) return { child: child as unknown as Child, error: null };
-    failed = child;
-  } catch (cause) {
-    failed = new Promise((resolve) => setImmediate(() => resolve({ cause })));
-  } finally {
-    unsubscribe('child_process', onProcess);
-  }
-  const { cause } = await failed;
-  return { child: null, error: spawnError ?? (cause as Error) };
-}
 
 /** A process group has the id of its first process and exists as long as any member. */
 class ProcessGroup {

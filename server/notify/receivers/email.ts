@@ -9,7 +9,7 @@ import { oneLine } from './common/one-line.ts';
 import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './common/settings.ts';
 import { shortened } from './common/shortened.ts';
 import { mailBody } from './email-body.ts';
-import type { MakeReceiver, ReceiverHost } from './host.ts';
+import type { MakeReceiver, ReceiverContext } from './host.ts';
 
 const loadNodemailer = lazyImport(() => import('nodemailer'));
 
@@ -36,14 +36,14 @@ export const email: MakeReceiver<'email'> = (config, ports) => ({
       });
     } catch (error) {
       if (timeout.aborted) return { kind: 'retry', reason: `no answer within ${timeoutTextOf(config)}` };
-      return failure(error as NodemailerError);
+      return failure(error as NodemailerError, ports);
     }
   },
 });
 
 interface Options {
   readonly config: Config;
-  readonly ports: ReceiverHost;
+  readonly ports: ReceiverContext;
   readonly signal: AbortSignal;
 }
 
@@ -82,9 +82,9 @@ async function sendMail(
     });
     const { response, rejectedErrors = [] } = await transport.sendMail(composeMail(config, notification));
     const refused = rejectedErrors.map(
-      ({ response: reason = '' }) => `; one recipient was rejected: ${oneLine(reason)}`,
+      ({ response: reason = '' }) => `; one recipient was rejected: ${oneLine(ports.redact(reason))}`,
     );
-    return { kind: 'delivered', detail: `${oneLine(response)}${refused.join('')}` };
+    return { kind: 'delivered', detail: `${oneLine(ports.redact(response))}${refused.join('')}` };
   } finally {
     signal.removeEventListener('abort', close);
     close();
@@ -119,14 +119,14 @@ function messageId({ from, name }: Config, { incident }: Notification, number: n
 }
 
 /** Only an error about the content is final: a wrong password or recipient can be corrected. */
-function failure(error: NodemailerError): DeliveryResult {
+function failure(error: NodemailerError, ports: ReceiverContext): DeliveryResult {
   const { message, response, responseCode = 0, command, code = '', originalCode = code } = error;
   if (response !== undefined) {
     const isFinal = command === 'DATA' && responseCode >= 500;
-    return { kind: isFinal ? 'rejected' : 'retry', reason: oneLine(response) };
+    return { kind: isFinal ? 'rejected' : 'retry', reason: oneLine(ports.redact(response)) };
   }
   const reason = notTls.test(originalCode)
     ? 'the server does not begin with TLS on this port; set tls: starttls'
-    : connectionReason(originalCode, oneLine(message));
+    : connectionReason(originalCode, oneLine(ports.redact(message)));
   return { kind: 'retry', reason };
 }

@@ -7,7 +7,8 @@ import { timeoutMsOf } from './common/settings.ts';
 import type { MakeReceiver } from './host.ts';
 
 const killAfterMs = 2_000;
-const outputBytesMax = 4_096;
+/** Much more than is shown, so that a long secret is still complete when it is hidden. */
+const outputBytesMax = 65_536;
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** Other variables of this process may have secrets. */
 const inheritedVariables = ['PATH', 'HOME', 'USER', 'LOGNAME', 'LANG', 'TZ', 'TMPDIR'];
@@ -25,7 +26,7 @@ export const exec: MakeReceiver<'exec'> = (config, ports) => ({
       signal,
     });
     if (result.exitCode === 0 && !result.timedOut) return { kind: 'delivered', detail: 'exit code 0' };
-    const output = oneLine(new TextDecoder().decode(result.output));
+    const output = oneLine(ports.redact(new TextDecoder().decode(result.output)));
     const reason = `${config.args[0]} ${failure(result, timeoutMs)}`;
     return { kind: 'retry', reason: output === '' ? reason : `${reason}: ${output}` };
   },

@@ -3,10 +3,9 @@ import { messageOf } from '../../../proto/errors.ts';
 import type { ReceiverConfig, ReceiverType } from '../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Receiver } from '../notification.ts';
 import { alertmanager } from './alertmanager.ts';
-import { redact, secretsOf } from './common/redact.ts';
 import { email } from './email.ts';
 import { exec } from './exec.ts';
-import type { MakeReceiver, ReceiverHost } from './host.ts';
+import { type MakeReceiver, type ReceiverContext, type ReceiverHost, receiverContext } from './host.ts';
 import { ntfy } from './ntfy.ts';
 import { pagerduty } from './pagerduty.ts';
 import { slack } from './slack.ts';
@@ -24,26 +23,26 @@ const makers: { readonly [Type in ReceiverType]: MakeReceiver<Type> } = {
   exec,
 };
 
-/** `config` must be valid. No answer of the receiver has a secret of its configuration. */
-export function makeReceiver(config: ReceiverConfig, ports: ReceiverHost): Receiver {
+/** `config` must be valid. No answer of the receiver has a secret of the configuration. */
+export function makeReceiver(config: ReceiverConfig, host: ReceiverHost): Receiver {
   const make = makers[config.type] as MakeReceiver<ReceiverType>;
-  const receiver = make(config, ports);
-  const secrets = secretsOf(config);
+  const context = receiverContext(config, host);
+  const receiver = make(config, context);
   return {
     ...receiver,
     name: config.name,
     async send(notification, signal) {
       try {
-        return redacted(await receiver.send(notification, signal), secrets);
+        return redacted(await receiver.send(notification, signal), context);
       } catch (error) {
-        return redacted({ kind: 'retry', reason: messageOf(error) }, secrets);
+        return redacted({ kind: 'retry', reason: messageOf(error) }, context);
       }
     },
   };
 }
 
-function redacted(result: DeliveryResult, secrets: readonly string[]): DeliveryResult {
-  if (result.kind !== 'delivered') return { ...result, reason: redact(result.reason, secrets) };
+function redacted(result: DeliveryResult, { redact }: ReceiverContext): DeliveryResult {
+  if (result.kind !== 'delivered') return { ...result, reason: redact(result.reason) };
   const { kind, detail, warning } = result;
-  return { kind, detail: redact(detail, secrets), ...(warning && { warning: redact(warning, secrets) }) };
+  return { kind, detail: redact(detail), ...(warning && { warning: redact(warning) }) };
 }

@@ -4,7 +4,7 @@ import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import type { Answer } from './common/http-result.ts';
-import { oneLineOfPage, truncated, truncatedBytes } from './common/one-line.ts';
+import { truncated, truncatedBytes } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
@@ -49,7 +49,7 @@ function acknowledge(url: string) {
 }
 
 /** A proxy or another server on this address may also answer with status 200. */
-function findError({ body }: Answer): string | null {
+function findError({ body, excerpt }: Answer): string | null {
   const { event } = (tryParseJson(body) ?? {}) as { event?: unknown };
-  return event === 'message' ? null : `the answer is not from ntfy: ${oneLineOfPage(body)}`;
+  return event === 'message' ? null : `the answer is not from ntfy: ${excerpt()}`;
 }

@@ -7,7 +7,7 @@ import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import type { Answer } from './common/http-result.ts';
-import { oneLineOfPage, truncated } from './common/one-line.ts';
+import { truncated } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
@@ -60,9 +60,9 @@ function escaped(text: string): string {
 }
 
 /** Some errors have status 200, and so does the login page of a proxy. */
-function findError({ body }: Answer): string | null {
+function findError({ body, excerpt }: Answer): string | null {
   const answer = body.trim();
   if (answer === '' || answer === 'ok') return null;
   const { ok, success } = (tryParseJson(answer) ?? {}) as { ok?: unknown; success?: unknown };
-  return ok === true || success === true ? null : `the answer is not "ok": ${oneLineOfPage(answer)}`;
+  return ok === true || success === true ? null : `the answer is not "ok": ${excerpt()}`;
 }

@@ -1,35 +1,18 @@
-import { expect, test } from 'vitest';
-import { redactCheckOutput, redactText } from '../../../agent/local/redact-output.ts';
-import { type CheckTypes, critical, type RunContext } from '../../../checks/types/check-type.ts';
+import { afterEach, expect, test } from 'vitest';
+import { redactCheckOutput } from '../../../agent/local/redact-output.ts';
+import { hostLookup } from '../../../checks/host/dns/lookup.ts';
+import { hostHttp } from '../../../checks/host/network/http.ts';
+import { truncateOutput } from '../../../checks/output-buffer.ts';
+import {
+  type CheckType,
+  type CheckTypes,
+  critical,
+  type RunContext,
+} from '../../../checks/types/check-type.ts';
+import { httpCheck } from '../../../checks/types/http.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
-
-test('a secret is hidden everywhere, including its URL encoding', () => {
-  expect(redactText('GET http://x/?t=a%2Fb%20c: a/b c a/b c', ['a/b c'])).toBe(
-    'GET http://x/?t=(hidden): (hidden) (hidden)',
-  );
-});
-
-test('a secret that contains another one is hidden as a whole', () => {
-  expect(redactText('token-long', ['token', 'token-long'])).toBe('(hidden)');
-});
-
-test('values that are too short are not replaced', () => {
-  expect(redactText('abc', ['', 'b', 'abc'])).toBe('abc');
-});
-
-test('passwords in URLs are hidden in all outputs', () => {
-  const output = `Get "https://ann:s3cret,p@ss@shop.example/health?a=b": redirected to http://ann:s3cret@[::1]:80/x
-postgres://shop:pw@db/shop http://:pw@shop`;
-  expect(
-    redactText(output, []),
-  ).toBe(`Get "https://ann:***@shop.example/health?a=b": redirected to http://ann:***@[::1]:80/x
-postgres://shop:***@db/shop http://:***@shop`);
-});
-
-test('a URL without a password is not changed', () => {
-  const output = 'http://shop:8080/ann:x@y http://ann@shop/ http://[::1]:80/?to=a:b@c mail:ann@shop';
-  expect(redactText(output, [])).toBe(output);
-});
+import { closeServers, httpServer } from '../../checks/host/servers.ts';
 
 test('each run uses the current secrets', async () => {
   const kinds: CheckTypes = {
@@ -42,4 +25,58 @@ test('each run uses the current secrets', async () => {
   expect(await run()).toBe('answer: (hidden), neues');
   secrets = ['neues'];
   expect(await run()).toBe('answer: geheim, (hidden)');
+});
+
+afterEach(closeServers);
+
+async function outputOf(
+  type: CheckType<never>,
+  spec: object,
+  secrets: () => string[] = () => [],
+): Promise<string> {
+  const types: CheckTypes = { classOf: () => 'network', load: async () => type as CheckType<CheckSpec> };
+  const context = {
+    checkId: 'web',
+    timeoutMs: 60_000,
+    outputBytesMax: 100,
+    signal: new AbortController().signal,
+  };
+  return (await (await redactCheckOutput(types, secrets).load('http')).run(spec as CheckSpec, context))
+    .output;
+}
+
+test('a secret that a reload removes during a run is still hidden', async () => {
+  let secrets = ['old-secret'];
+  const run = async () => {
+    secrets = ['new-secret'];
+    return critical('old-secret new-secret');
+  };
+  expect(await outputOf({ run }, {}, () => secrets)).toBe('(hidden) (hidden)');
+});
+
+test('the credentials of a script are hidden, also where its output was truncated', async () => {
+  const run = async () =>
+    critical(truncateOutput(`shop opensesame swordfish ${'x'.repeat(99)} swordfish was refused, db`, 44));
+  const spec = { args: ['check', '--token', 'opensesame'], env: { PGPASSWORD: 'swordfish', PGUSER: 'shop' } };
+  expect(await outputOf({ run }, spec)).toMatch(
+    /^shop \(hidden\) \(hidden\)\n.*\n\(hidden\) was refused, db$/,
+  );
+});
+
+test('the credentials of an HTTP check are hidden, also at the end of a truncated body', async () => {
+  const port = await httpServer(({ headers }, response) =>
+    response.end(`${headers.authorization} ${headers['x-team']}`.padEnd(93) + headers['x-api-key']),
+  );
+  const url = `http://ann:swordfish@127.0.0.1:${port}/health?full=true&token=letmein`;
+  const headers = Object.entries({ 'X-Api-Key': 'opensesame', 'X-Team': 'shop' });
+  const output = await outputOf(httpCheck(hostHttp(hostLookup()), hostClock()), {
+    method: 'GET',
+    url,
+    headers,
+    body: '',
+    assertion: null,
+  });
+  expect(output.replace(/ +/g, ' ')).toBe(
+    `HTTP GET http://ann:***@127.0.0.1:${port}/health?full=true&token=(hidden): 200 OK Output: Basic (hidden) shop (hidden)`,
+  );
 });

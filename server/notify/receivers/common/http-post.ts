@@ -2,9 +2,10 @@
 import { NetworkError } from '../../../../proto/check-host.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
-import type { ReceiverHost } from '../host.ts';
+import type { ReceiverContext } from '../host.ts';
 import { connectionReason } from './connection-reason.ts';
 import { type Answer, resultOf } from './http-result.ts';
+import { oneLineOfPage } from './one-line.ts';
 import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './settings.ts';
 import { shortened } from './shortened.ts';
 
@@ -17,14 +18,13 @@ export interface Message {
 
 export interface HttpOptions {
   readonly config: Exclude<ReceiverConfig, { type: 'email' | 'exec' }>;
-  readonly ports: ReceiverHost;
+  readonly ports: ReceiverContext;
   readonly signal: AbortSignal;
   /** Finds errors in answers whose status says success. Null: there is none. */
   readonly findError?: (answer: Answer) => string | null;
 }
 
-/** Enough for an error message, and for the alerts that Alertmanager returns. */
-const bodyBytesMax = 1_048_576;
+const excerptSourceCharsMax = 16_384;
 
 /** Sends the message, and a second time with less text if it is too large. */
 export async function post(
@@ -55,23 +55,22 @@ export async function request(
 ): Promise<Answer> {
   const body = typeof message.body === 'string' ? message.body : JSON.stringify(message.body);
   const headers = {
-    'User-Agent': 'rollcall',
     ...(method === 'POST' ? { 'Content-Type': 'application/json' } : {}),
     ...message.headers,
     ...config.headers,
   };
-  const response = await ports.http.request({
+  const response = await ports.request({
     method,
     url: message.url,
-    headers: Object.entries(headers),
+    headers,
     body,
     timeoutMs: timeoutMsOf(config),
-    bodyBytesMax,
-    redirectsMax: 0,
     tls: tlsSettingsOf(config),
     signal,
   });
-  return { ...response, body: new TextDecoder().decode(response.body) };
+  const start = response.body.slice(0, excerptSourceCharsMax);
+  const cuts = start.length < response.body.length ? /$/g : undefined;
+  return { ...response, excerpt: () => oneLineOfPage(ports.redact(start, cuts)) };
 }
 
 function reasonOf({ code, message }: NetworkError, config: HttpOptions['config']): string {

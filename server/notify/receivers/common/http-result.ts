@@ -1,12 +1,10 @@
 /** What an HTTP answer means for a notification. */
 import type { DeliveryResult } from '../../notification.ts';
-import { oneLineOfPage } from './one-line.ts';
+import type { ReceiverResponse } from '../host.ts';
 
-export interface Answer {
-  readonly status: number;
-  /** Names in lower case. */
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: string;
+export interface Answer extends ReceiverResponse {
+  /** The beginning of the body for people: one line, without secrets. */
+  excerpt(): string;
 }
 
 /** A longer `Retry-After` would hold back an alert for too long. */
@@ -16,7 +14,7 @@ const retryAfterMsMax = 900_000;
  * Only errors about the content are final. All others, such as a wrong token, end when an operator corrects the configuration or the
  * other side, and the notification is still needed then.
  */
-export function resultOf({ status, headers, body }: Answer, nowMs: number): DeliveryResult {
+export function resultOf({ status, headers, excerpt }: Answer, nowMs: number): DeliveryResult {
   if (status >= 200 && status < 300) return { kind: 'delivered', detail: `HTTP ${status}` };
   if (status >= 300 && status < 400) {
     const reason = `HTTP ${status}: redirected${targetOf(headers.location)}, which is not followed; set the final URL`;
@@ -25,7 +23,7 @@ export function resultOf({ status, headers, body }: Answer, nowMs: number): Deli
   if (status === 413) {
     return { kind: 'rejected', reason: 'HTTP 413: the message is too large, also after it was shortened' };
   }
-  const text = oneLineOfPage(body);
+  const text = excerpt();
   const reason = text === '' ? `HTTP ${status}` : `HTTP ${status}: ${text}`;
   if (status === 400 || status === 422) return { kind: 'rejected', reason };
   const afterMs = retryAfterMs(headers['retry-after'], nowMs);

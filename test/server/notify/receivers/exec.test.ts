@@ -23,3 +23,11 @@ test.each([
   const timeout = args[0] === 'sleep' ? '200ms' : '60s';
   expect(await send({ type: 'exec', args, timeout }, { ...firing, title: 'a\0b' })).toEqual(expected);
 });
+
+test('a secret in the variables of a program is hidden before its output is shortened', async () => {
+  const env = { API_TOKEN: 'opensesame'.repeat(30) };
+  expect(await send({ type: 'exec', args: ['sh', '-c', 'echo "wrong: $API_TOKEN"; exit 1'], env })).toEqual({
+    kind: 'retry',
+    reason: 'sh exited with code 1: wrong: (hidden)',
+  });
+});

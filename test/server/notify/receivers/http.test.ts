@@ -217,3 +217,29 @@ test('Alertmanager gets an alert for each listed check, and one for the others',
   await send(config, { ...firing, kind: 'quorum_lost' });
   expect(names()).toEqual([{ alertname: 'QuorumLost', severity: 'critical', source: 'rollcall' }]);
 });
+
+test('a receiver that echoes the request gets no secret into the result', async () => {
+  const port = await httpServer(({ url, headers }, response) =>
+    response
+      .writeHead(500)
+      .end(`bad webhook ${url} ${headers.authorization} ${String(headers['x-team']).toUpperCase()} p@ssword`),
+  );
+  const url = `http://ann:p%40ssword@127.0.0.1:${port}/webhook/lowercase?id=letmein`;
+  expect(await send({ type: 'webhook', url, headers: { 'X-Team': 'opensesame' } })).toEqual({
+    kind: 'retry',
+    reason: 'HTTP 500: bad webhook (hidden)?id=(hidden) Basic (hidden) (hidden) (hidden)',
+  });
+});
+
+test.each([200, 500])('a secret is hidden before an answer with status %i is shortened', async (status) => {
+  const token = 'opensesame'.repeat(30);
+  const { url } = await server({ status, body: `wrong: ${token}` });
+  expect(await send({ type: 'ntfy', url: `${url}/topic`, token })).toMatchObject({
+    reason: expect.stringMatching(/wrong: \(hidden\)$/),
+  });
+});
+
+test('a secret that is also a word of the answer does not make a delivery fail', async () => {
+  const { url } = await server({ body: '{"event":"message"}' });
+  expect(await send({ type: 'ntfy', url: `${url}/message` })).toMatchObject({ kind: 'delivered' });
+});

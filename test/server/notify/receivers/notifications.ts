@@ -50,7 +50,7 @@ export function send(
 ): Promise<DeliveryResult> {
   const receiver = makeReceiver(
     { name: 'ops', timeout: '60s', ...config } as ReceiverConfig,
-    realReceiverHost(),
+    realReceiverHost(() => []),
   );
   return receiver.send(notification, signal);
 }

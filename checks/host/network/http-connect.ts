@@ -1,0 +1,65 @@
+/** Opens the connection for an HTTP request, directly or through a proxy. */
+import type { Socket } from 'node:net';
+import { NetworkError } from '../../../proto/check-host.ts';
+import type { Endpoint } from '../../../proto/host.ts';
+import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
+import type { Lookup } from '../dns/lookup.ts';
+import { connectTcp, startTls } from './connect.ts';
+import { openTunnel } from './http-proxy.ts';
+import { networkError } from './network-error.ts';
+import { tlsOptions } from './tls-options.ts';
+
+export const defaultTls: TlsSettings = {
+  serverName: '',
+  skipVerify: false,
+  caFile: '',
+  certFile: '',
+  keyFile: '',
+};
+
+export interface ConnectOptions {
+  readonly proxy: URL | null;
+  readonly tls: TlsSettings | undefined;
+  /** Offered in the TLS handshake (ALPN). */
+  readonly protocols: string[];
+  readonly lookup: Lookup;
+  readonly signal: AbortSignal;
+}
+
+/** With a proxy and an `http:` URL the connection ends at the proxy, and the request must have the whole URL. */
+export async function connectToUrl(
+  url: URL,
+  { proxy, tls = defaultTls, protocols, lookup, signal }: ConnectOptions,
+): Promise<Socket> {
+  const target = endpointOf(url);
+  const socket =
+    proxy === null ? await connectTcp(target, lookup, signal) : await connectToProxy(proxy, lookup, signal);
+  if (url.protocol !== 'https:') return socket;
+  try {
+    if (proxy !== null) await openTunnel(socket, formatAddress(target), proxy, signal);
+    const options = await tlsOptions(tls, target.host);
+    return await startTls(socket, { ...options, ALPNProtocols: protocols }, signal);
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
+}
+
+async function connectToProxy(proxy: URL, lookup: Lookup, signal: AbortSignal): Promise<Socket> {
+  if (proxy.protocol === 'socks5:') throw new NetworkError('PROXY', 'SOCKS proxies are not supported');
+  const endpoint = endpointOf(proxy);
+  try {
+    const socket = await connectTcp(endpoint, lookup, signal);
+    if (proxy.protocol === 'http:') return socket;
+    return await startTls(socket, await tlsOptions(defaultTls, endpoint.host), signal);
+  } catch (error) {
+    const { code, message } = networkError(error, 'tcp', endpoint);
+    throw new NetworkError(code, `proxyconnect tcp: ${message}`);
+  }
+}
+
+export function endpointOf(url: URL): Endpoint {
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  return { host, port: Number(url.port) || (url.protocol === 'https:' ? 443 : 80) };
+}
