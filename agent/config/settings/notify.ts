@@ -8,6 +8,7 @@ import {
   type RouteMatch,
 } from '../../../proto/schema/notify/settings.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
+import { secretsOf } from '../../../proto/text/secrets.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
 import { combined, setting } from '../setting.ts';
@@ -29,7 +30,7 @@ export const notifySettings = {
       'Notifications about problems. Only servers send them; it should be the same on all of them.',
     schema: notifySchema,
     convert: (_, context) => (clusterSettings.server.read(context) ? resolveNotify(context.tree) : null),
-    secret: () => [],
+    secret: (notify) => [...(notify?.receivers ?? []), notify?.heartbeat ?? {}].flatMap(secretsOf),
     reload: 'live',
   }),
   /** Host name of `notify.page_url`, or ''. Also on client agents, since links may lead to their HTTP API. */

@@ -5,6 +5,7 @@
 
 import { z } from 'zod';
 import { parseDuration } from '../../../proto/text/duration.ts';
+import { credentialsIn } from '../../../proto/text/secrets.ts';
 import type { Problems } from '../problems.ts';
 import { setting } from '../setting.ts';
 import { type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
@@ -97,7 +98,8 @@ export const watchSettings = {
 
 function secretsOf({ token, handler }: WatchConfig): readonly string[] {
   const headers = Object.entries(handler.type === 'http' ? handler.headers : {});
-  return [token, ...headers.flatMap(([name, values]) => (/authorization|token/i.test(name) ? values : []))];
+  const pairs = headers.flatMap(([name, values]) => values.map((value) => [name, value] as const));
+  return [token, ...credentialsIn([...pairs, ...Object.entries(handler)])];
 }
 
 export function checkWatches(tree: SourceObject, problems: Problems): void {

@@ -1,4 +1,6 @@
 /** The evidence that is published with `node.failed`: plain data, because it becomes part of the event log. */
+
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { ProbeEvidence } from './evidence.ts';
 import type { LocalFailure } from './suspicion.ts';
@@ -16,8 +18,8 @@ export function explainFailure(
     declaredBy: localNode.name,
     suspectedBy: suspicion.suspectedBy,
     reason,
-    suspectedAt: iso(timers.toWallMs(suspicion.startedMs)),
-    failedAt: iso(timers.toWallMs(nowMs)),
+    suspectedAt: isoTime(timers.toWallMs(suspicion.startedMs)),
+    failedAt: isoTime(timers.toWallMs(nowMs)),
     suspicion: {
       minMs: Math.round(suspicion.minMs),
       maxMs: Math.round(suspicion.maxMs),
@@ -43,9 +45,5 @@ export type FailureEvidence = ReturnType<typeof explainFailure>;
 function describeProbe(evidence: ProbeEvidence | null) {
   if (evidence === null) return null;
   const { atMs, ...rest } = evidence;
-  return { at: iso(atMs), ...rest };
-}
-
-function iso(unixMs: number): string {
-  return new Date(unixMs).toISOString();
+  return { at: isoTime(atMs), ...rest };
 }

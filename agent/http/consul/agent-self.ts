@@ -1,6 +1,7 @@
 /** The agent's description of itself: `/v1/agent/self` in Consul's form, `/v1/agent/info` with everything that rollcall adds. */
 import { availableParallelism } from 'node:os';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import { consulRevision, consulVersion } from '../../../proto/version.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
@@ -146,8 +147,4 @@ export async function agentInfo(context: HttpContext): Promise<AgentInfo> {
     Gossip: await membership.stats(),
     Raft: context.raftStatus(),
   };
-}
-
-function isoTime(wallMs: number | null): string {
-  return wallMs === null ? '' : new Date(wallMs).toISOString();
 }

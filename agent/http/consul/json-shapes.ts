@@ -8,6 +8,7 @@ import type { CheckRow, NodeRow, OwnService, ServiceRow } from '../../../proto/s
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import { consulStatus, type PendingStatus } from '../../../proto/schema/consul-status.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import { consulVersion } from '../../../proto/version.ts';
 import type { Member } from '../../gossip/membership.ts';
 import type { CheckRun, LocalCheck } from '../../local/types.ts';
@@ -79,14 +80,10 @@ export function shapeLocalCheck(check: LocalCheck, node: string, pending: Pendin
     CreateIndex: 0,
     ModifyIndex: 0,
     RollcallStatus: rollcallStatus(check),
-    LastChange: isoTime(check.changedAtMs),
-    LastResult: isoTime(check.resultAtMs),
+    LastChange: isoTime(check.changedAtMs || null),
+    LastResult: isoTime(check.resultAtMs || null),
     Restored: check.restored,
   };
-}
-
-function isoTime(unixMs: number): string {
-  return unixMs === 0 ? '' : new Date(unixMs).toISOString();
 }
 
 /** One run of a check, and the status of the check before and after it. Consul has no such response. */

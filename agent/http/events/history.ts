@@ -3,6 +3,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import type { Availability } from '../../../proto/schema/status-page.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -100,8 +101,4 @@ function parseSince(text: string, nowMs: number): number {
     'BAD_REQUEST',
     'Invalid since: it must be a duration such as 24h or a time such as 2026-11-22T03:00:00Z',
   );
-}
-
-function isoTime(wallMs: number): string {
-  return new Date(wallMs).toISOString();
 }

@@ -3,6 +3,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../proto/schema/notify/silence.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
@@ -97,8 +98,4 @@ function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilenc
     ActiveUntil: isoTime(silence.activeUntilMs),
     Next: isoTime(silence.nextMs),
   };
-}
-
-function isoTime(unixMs: number | null): string {
-  return unixMs === null ? '' : new Date(unixMs).toISOString();
 }

@@ -1,5 +1,6 @@
 /** `/v1/notify`: the state of the receivers, and the newest notifications. */
 import type { NotificationResult, ReceiverStatus } from '../../../proto/rpc.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import { json } from '../response.ts';
 import { defineRoutes } from '../route.ts';
 import type { ApiNotification, ApiReceiver } from './status-schemas.ts';
@@ -34,7 +35,7 @@ function receiverJson(receiver: ReceiverStatus): ApiReceiver {
     Name: receiver.name,
     Reachable: receiver.reachable,
     Waiting: receiver.waiting,
-    OldestWaiting: receiver.oldestMs === null ? '' : timeOf(receiver.oldestMs),
+    OldestWaiting: receiver.oldestMs === null ? '' : isoTime(receiver.oldestMs),
     OpenIncidents: receiver.openIncidents,
     Delivered: receiver.delivered,
     Failed: receiver.failed,
@@ -53,7 +54,7 @@ function resultJson({
   detail,
 }: NotificationResult): ApiNotification {
   return {
-    Time: timeOf(atMs),
+    Time: isoTime(atMs),
     Receiver: receiver,
     Incident: incident,
     Number: number,
@@ -62,8 +63,4 @@ function resultJson({
     Result: result,
     Detail: detail,
   };
-}
-
-function timeOf(ms: number): string {
-  return new Date(ms).toISOString();
 }

@@ -1,4 +1,6 @@
 /** Converts notifications to alerts of Alertmanager's API v2. */
+
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import type { Notification } from '../notification.ts';
 import { phaseOf } from './common/phase.ts';
 
@@ -76,8 +78,8 @@ function postable(
   return {
     labels: withoutEmpty(labels),
     annotations: withoutEmpty(annotations),
-    startsAt: toText(startMs),
-    endsAt: toText(endMs),
+    startsAt: isoTime(startMs),
+    endsAt: isoTime(endMs),
     ...(url === '' ? {} : { generatorURL: url }),
   };
 }
@@ -99,7 +101,7 @@ export function withKnown(
   const others = known.filter(({ labels }) => labels.severity !== alert.labels.severity);
   return [
     alert,
-    ...others.map(({ labels, startsAt }) => ({ ...alert, labels, startsAt, endsAt: toText(nowMs) })),
+    ...others.map(({ labels, startsAt }) => ({ ...alert, labels, startsAt, endsAt: isoTime(nowMs) })),
   ];
 }
 
@@ -115,8 +117,4 @@ function withValidNames(labels: Labels): Labels {
 
 function withoutEmpty(labels: Labels): Labels {
   return Object.fromEntries(Object.entries(labels).filter(([, value]) => value !== ''));
-}
-
-function toText(ms: number): string {
-  return new Date(ms).toISOString();
 }

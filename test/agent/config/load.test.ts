@@ -368,3 +368,14 @@ const words = [
     'constructor',
   ],
 ];
+
+test('tokens of receivers and of the heartbeat are secrets of the configuration, and their normal words are not', async () => {
+  const token = 'a-long-token-in-the-path';
+  const headers = { Authorization: 'Bearer opensesame', 'X-Env': 'production' };
+  const notify = {
+    receivers: [{ name: 'ops', type: 'webhook', url: 'https://example.com/database', headers }],
+    heartbeat: { url: `https://example.com/${token}` },
+  };
+  const { config } = await load({ 'a.json': JSON.stringify({ notify }) }, { dev: true });
+  expect(config!.secrets).toEqual(['opensesame', `/${token}`, token]);
+});

@@ -1,4 +1,6 @@
 /** The JSON that webhooks and programs get. Its keys are written as those of events. */
+
+import { isoTime } from '../../../../proto/text/iso-time.ts';
 import type { Alert, Notification } from '../../notification.ts';
 
 export function toJson(notification: Notification) {
@@ -27,8 +29,8 @@ function alertToJson(alert: Alert) {
     Name: alert.name,
     Status: alert.status,
     Output: alert.output,
-    Since: new Date(alert.sinceMs).toISOString(),
-    Resolved: alert.resolvedMs === null ? '' : new Date(alert.resolvedMs).toISOString(),
+    Since: isoTime(alert.sinceMs),
+    Resolved: isoTime(alert.resolvedMs),
     Labels: alert.labels,
     Offset: alert.offset,
   };
