@@ -4,9 +4,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { cutLine } from '../../checks/output-buffer.ts';
 import type { Sandbox } from '../../checks/script/sandbox.ts';
 import { messageOf } from '../../proto/errors.ts';
 import type { Logger } from '../../proto/logger.ts';
+import { redactor } from '../../proto/text/redact.ts';
 import type { WatchConfig } from '../config/agent-config.ts';
 import type { OwnApi } from './own-api.ts';
 import { runHandler } from './watch-handler.ts';
@@ -17,6 +19,8 @@ export interface WatchPorts {
   readonly api: OwnApi | null;
   readonly sandbox: Pick<Sandbox, 'run'>;
   readonly logger: Logger;
+  /** Those of the current configuration, to hide them in the errors of handlers. Default: none. */
+  readonly secrets?: () => readonly string[];
 }
 
 export class Watches {
@@ -55,12 +59,12 @@ export class Watches {
   }
 
   async #follow(config: WatchConfig, api: OwnApi, signal: AbortSignal): Promise<void> {
-    const { sandbox, logger } = this.#ports;
+    const { sandbox, logger, secrets = () => [] } = this.#ports;
     const onError = (message: string) => logger.warn(`watch ${config.path}: ${message}`);
     try {
       for await (const response of changedResponses(config, api, { signal, onError, pause })) {
         const problem = await runHandler(config.handler, response, sandbox, signal);
-        if (problem !== null && !signal.aborted) onError(problem);
+        if (problem !== null && !signal.aborted) onError(redactor(secrets())(problem, cutLine));
       }
     } catch (error) {
       if (!signal.aborted) logger.error(`watch ${config.path} has stopped: ${messageOf(error)}`);

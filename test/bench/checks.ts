@@ -29,6 +29,7 @@ import { hostClock } from '../../proto/host-clock.ts';
 import { hostRandom } from '../../proto/host-random.ts';
 import { type CheckDefinition, parseCheckDefinition } from '../../proto/schema/definitions.ts';
 import { freePorts } from '../e2e/agents.ts';
+import { nodeFlagsOfService } from './service-flags.ts';
 import { cpuMs, rssMiB } from './support/figures.ts';
 import { Program } from './support/program.ts';
 
@@ -142,6 +143,7 @@ async function agentWith(count: number, seconds: number, keys: object): Promise<
   const main = fileURLToPath(new URL('../../agent/cli/main.js', import.meta.url));
   const { http, serf, server } = await freePorts();
   const agent = new Program(process.execPath, [
+    ...nodeFlagsOfService(),
     ...[
       main,
       'agent',

@@ -1,4 +1,4 @@
-/** The command line of the systemd service that the repository recommends for a client agent. */
+/** The command line of the systemd service. */
 import { existsSync, readFileSync } from 'node:fs';
 
 /** This file runs from `test/bench` and, compiled, from `dist/test/bench`. */
@@ -7,16 +7,14 @@ const unit = ['../../examples/systemd/rollcall.service', '../../../examples/syst
   .find((url) => existsSync(url))!;
 
 const text = readFileSync(unit, 'utf8').replaceAll('\\\n', ' ');
+const words = (/^ExecStart=(.*)$/m.exec(text)?.[1] ?? '').trim().split(/\s+/);
+const programAt = words.findIndex((word) => word.endsWith('.js'));
 
-/** Words of `ExecStart=`, without `$NODE_FLAGS`. */
+/** Words of `ExecStart=`, without the flags of Node.js. */
 export function serviceCommand(): string[] {
-  const command = /^ExecStart=(.*)$/m.exec(text)?.[1] ?? '';
-  return command
-    .trim()
-    .split(/\s+/)
-    .filter((word) => word !== '$NODE_FLAGS');
+  return words.toSpliced(1, programAt - 1);
 }
 
 export function nodeFlagsOfService(): string[] {
-  return (/^Environment="NODE_FLAGS=(.*)"$/m.exec(text)?.[1] ?? '').split(/\s+/);
+  return words.slice(1, programAt);
 }

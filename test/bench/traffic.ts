@@ -7,7 +7,7 @@
  *     npm run build && node dist/test/bench/traffic.js [minutes = 1] [members = 32]
  *
  * On two busy CPUs (2026-11-22, Node 20, Serf 0.9.4, one minute): 305 bytes per second and member, Serf 355 (0.86 times). CPU
- * time: 0.82 times that of Serf for gossip alone, 1.09 times for a client agent. Memory with three checks: 70 MiB (2026-12-18).
+ * time: 0.82 times that of Serf for gossip alone, 1.09 times for a client agent.
  */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -17,7 +17,6 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { nodeFlagsOfService } from './service-flags.ts';
 import { cpuMs, machineLine, median, ratioLine, rssMiB } from './support/figures.ts';
 import { GossipCluster, type Make } from './support/gossip-cluster.ts';
 import { ServerFleet } from './support/server-fleet.ts';
@@ -91,13 +90,8 @@ async function measureAgent(minutes: number, withChecks: boolean): Promise<Idle>
   const fleet = await ServerFleet.start(46, 1);
   try {
     const pids: number[] = [];
-    const nodeFlags = nodeFlagsOfService();
     for (let number = 1; number <= clientAgents; number++) {
-      const agent = await fleet.startAgent(
-        `client-${number}`,
-        withChecks ? ['--config', config] : [],
-        nodeFlags,
-      );
+      const agent = await fleet.startAgent(`client-${number}`, withChecks ? ['--config', config] : []);
       pids.push(agent.pid);
     }
     return await watch(pids, minutes);

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
@@ -20,4 +21,9 @@ test('the agent accepts the options of the systemd service', () => {
     paths: ['/etc/rollcall.d'],
     flags: { dataDir: '/var/lib/rollcall' },
   });
+});
+
+test('the program of the packages and of the container has the flags of the systemd service', () => {
+  const script = readFileSync(new URL('../../agent/package/rollcall', import.meta.url), 'utf8');
+  expect(script.match(/--\S+/g)).toEqual(nodeFlagsOfService());
 });

@@ -25,7 +25,6 @@ const stopTimeoutMs = 5_000;
 export async function runAgent(config: AgentConfig, reload: () => Promise<LoadedConfig>): Promise<void> {
   const logger = makeLogger(config);
   const manager = serviceManager(logger);
-  warnAboutFlags(config, logger);
   continueWithoutFileDescriptors(logger);
   const tls = new TlsReloader();
   let folder: DataFolder | undefined;
@@ -45,14 +44,6 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
   } finally {
     await folder?.release();
   }
-}
-
-/** The flags of the systemd unit save memory on a client agent, but make a server slower. */
-function warnAboutFlags({ server }: AgentConfig, logger: Logger): void {
-  if (!server || !process.execArgv.includes('--no-turbofan')) return;
-  logger.warn(
-    'this server runs with --no-turbofan, which is only for client agents: set NODE_FLAGS= in /etc/default/rollcall, or remove the flag from the command line',
-  );
 }
 
 /**

@@ -47,7 +47,7 @@ export class Cluster {
     for (let count = 0; count < 3; count++) await this.addClient();
   }
 
-  /** Resolves when the new client agent is in the catalog. Those of rollcall have the Node.js flags of the systemd unit. */
+  /** Resolves when the new client agent is in the catalog. */
   async addClient(): Promise<Agent> {
     const agent = await this.#spawn(false);
     await until(`an agent of ${this.name} has joined`, async () => {
@@ -87,13 +87,7 @@ export class Cluster {
     await writeFile(file, JSON.stringify(config));
     const program = isConsul
       ? new Program(consul, ['agent', `-config-file=${file}`])
-      : new Program(process.execPath, [
-          ...(server ? [] : nodeFlagsOfService()),
-          rollcall,
-          'agent',
-          '-c',
-          file,
-        ]);
+      : new Program(process.execPath, [...nodeFlagsOfService(), rollcall, 'agent', '-c', file]);
     this.#agents.push({ program, port });
     return { program, port };
   }

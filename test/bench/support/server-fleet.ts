@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { nodeFlagsOfService } from '../service-flags.ts';
 import { Program, until } from './program.ts';
 
 const rollcall = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
@@ -16,19 +17,13 @@ export class FleetAgent {
   readonly #args: readonly string[];
   #program: Program;
 
-  constructor(
-    name: string,
-    address: string,
-    folder: string,
-    flags: readonly string[],
-    nodeFlags: readonly string[] = [],
-  ) {
+  constructor(name: string, address: string, folder: string, flags: readonly string[]) {
     this.name = name;
     this.address = address;
     this.dataDir = join(folder, name);
     const where = ['--bind', address, '--client', address, '--data-dir', this.dataDir];
     this.#args = [
-      ...nodeFlags,
+      ...nodeFlagsOfService(),
       rollcall,
       'agent',
       '--node',
@@ -99,13 +94,9 @@ export class ServerFleet {
     return fleet;
   }
 
-  /** Starts a client agent. `nodeFlags` are options of Node.js. */
-  async startAgent(
-    name: string,
-    flags: readonly string[] = [],
-    nodeFlags: readonly string[] = [],
-  ): Promise<FleetAgent> {
-    const agent = this.#start(name, flags, nodeFlags);
+  /** Starts a client agent. */
+  async startAgent(name: string, flags: readonly string[] = []): Promise<FleetAgent> {
+    const agent = this.#start(name, flags);
     await until(
       `${name} responds`,
       async () => (await agent.get<string>('/v1/status/leader')) || undefined,
@@ -135,10 +126,10 @@ export class ServerFleet {
     await rm(this.#folder, { recursive: true, force: true });
   }
 
-  #start(name: string, flags: readonly string[], nodeFlags: readonly string[] = []): FleetAgent {
+  #start(name: string, flags: readonly string[]): FleetAgent {
     const address = `127.0.${this.#net}.${this.#agents.length + 1}`;
     const join = [1, 2].flatMap((other) => ['--join', `127.0.${this.#net}.${other}`]);
-    const agent = new FleetAgent(name, address, this.#folder, [...join, ...flags], nodeFlags);
+    const agent = new FleetAgent(name, address, this.#folder, [...join, ...flags]);
     this.#agents.push(agent);
     return agent;
   }

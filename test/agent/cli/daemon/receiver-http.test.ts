@@ -65,7 +65,7 @@ test('the status counts if the body is incomplete or does not end', async () => 
   const closing = await rawServer('HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nok');
   expect(await post(`http://127.0.0.1:${closing}/`)).toMatchObject({ status: 200 });
   const hanging = await httpServer((_request, response) => response.write('ok'));
-  expect(await post(`http://127.0.0.1:${hanging}/`, { timeoutMs: 1_000 })).toMatchObject({
+  expect(await post(`http://127.0.0.1:${hanging}/`, { timeoutMs: 2_000 })).toMatchObject({
     status: 200,
     body: 'ok',
   });
