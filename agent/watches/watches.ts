@@ -19,8 +19,8 @@ export interface WatchPorts {
   readonly api: OwnApi | null;
   readonly sandbox: Pick<Sandbox, 'run'>;
   readonly logger: Logger;
-  /** Those of the current configuration, to hide them in the errors of handlers. Default: none. */
-  readonly secrets?: () => readonly string[];
+  /** Those of the current configuration, to hide them in the errors of handlers. */
+  readonly secrets: () => readonly string[];
 }
 
 export class Watches {
@@ -59,7 +59,7 @@ export class Watches {
   }
 
   async #follow(config: WatchConfig, api: OwnApi, signal: AbortSignal): Promise<void> {
-    const { sandbox, logger, secrets = () => [] } = this.#ports;
+    const { sandbox, logger, secrets } = this.#ports;
     const onError = (message: string) => logger.warn(`watch ${config.path}: ${message}`);
     try {
       for await (const response of changedResponses(config, api, { signal, onError, pause })) {

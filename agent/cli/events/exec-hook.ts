@@ -1,9 +1,12 @@
 /** Runs the command of `--exec` for one event, with the event as JSON on standard input. */
-import { execa } from 'execa';
 import { startProcess } from '../../../checks/host/process/start-process.ts';
 import { messageOf } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
+
+/** `rollcall events` without `--exec` does not need it. Loading fails without free file descriptors. */
+const loadExeca = lazyImport(() => import('execa'));
 
 export type ExecResult =
   | { readonly kind: 'ok' }
@@ -22,8 +25,10 @@ export async function runEventCommand(
   timeoutMs: number,
 ): Promise<ExecResult> {
   const offset = 'Offset' in event ? String(event.Offset) : '';
+  const loaded = await Promise.resolve(loadExeca()).catch((error: Error) => error);
+  if (loaded instanceof Error) return notStarted(loaded);
   const { child, error } = await startProcess(() =>
-    execa('/bin/sh', ['-c', command], {
+    loaded.execa('/bin/sh', ['-c', command], {
       input: `${JSON.stringify(event)}\n`,
       stdout: 'inherit',
       stderr: 'inherit',
@@ -34,7 +39,7 @@ export async function runEventCommand(
       reject: false,
     }),
   );
-  if (child === null) return { kind: 'not started', message: `could not be started: ${messageOf(error)}` };
+  if (child === null) return notStarted(error);
   const kill = () => killGroup(child.pid);
   process.once('exit', kill);
   const { timedOut, exitCode, signal } = await child;
@@ -46,6 +51,10 @@ export async function runEventCommand(
   }
   if (exitCode === 0) return { kind: 'ok' };
   return failed(exitCode === undefined ? `was killed by ${signal}` : `exited with code ${exitCode}`);
+}
+
+function notStarted(error: Error): ExecResult {
+  return { kind: 'not started', message: `could not be started: ${messageOf(error)}` };
 }
 
 function failed(message: string): ExecResult {

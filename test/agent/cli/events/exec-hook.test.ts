@@ -74,7 +74,7 @@ test('without a free file descriptor the command is not started, and that is not
     console.log(JSON.stringify([...results, await run()]));`;
   const limited = [
     '-c',
-    'ulimit -n 60; exec "$@"',
+    'ulimit -n 512; exec "$@"',
     'sh',
     process.execPath,
     '--input-type=module',
