@@ -2,7 +2,7 @@
 import { labelsOf } from '../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { Silence } from '../../proto/schema/notify/silence.ts';
+import type { Silence } from '../../proto/schema/rpc/silences.ts';
 import { activeUntil, matchesTarget, type Target } from './silence-match.ts';
 import type { State } from './state.ts';
 

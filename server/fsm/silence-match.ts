@@ -1,5 +1,5 @@
 /** Which silence applies to an alert at a given time. */
-import type { Silence, SilenceMatch, SilenceStatus } from '../../proto/schema/notify/silence.ts';
+import type { Silence, SilenceMatch, SilenceStatus } from '../../proto/schema/rpc/silences.ts';
 import { type NextTime, parseCron } from '../../proto/text/cron.ts';
 import { matchesGlob } from '../../proto/text/glob.ts';
 

@@ -1,7 +1,7 @@
 /** Schemas and descriptions of the routes in `silences.ts`. */
 import { z } from 'zod';
 import { duration } from '../../../proto/schema/definitions/duration.ts';
-import { silenceMsMax } from '../../../proto/schema/notify/silence.ts';
+import { silenceMsMax } from '../../../proto/schema/rpc/silences.ts';
 import { count, optionalText, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 

@@ -1,7 +1,7 @@
 /** `/v1/silences`: matching failures are not notified for some time. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
-import type { SilenceDraft, SilenceStatus } from '../../../proto/schema/notify/silence.ts';
+import type { SilenceDraft, SilenceStatus } from '../../../proto/schema/rpc/silences.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';

@@ -1,7 +1,54 @@
-/** Silences of notifications. */
+/** Silences suppress notifications for some time. The events are still written to the event log. */
 import { z } from 'zod';
-import { type SilenceStatus, silenceDraft } from '../notify/silence.ts';
 import { call, type Nothing, noParams } from './wire.ts';
+
+const pattern = z.string().max(512);
+const unixMs = z.number().int().nonnegative();
+
+/** Silences that the servers store. */
+export const silencesMax = 1_000;
+export const silenceMsMax = 366 * 24 * 3_600_000;
+
+/** Patterns with `*` and `?`. All that are given must match; '' is not given. */
+export const silenceMatch = z.object({
+  node: pattern,
+  /** Id or name. */
+  service: pattern,
+  /** Id or name. */
+  check: pattern,
+  /** One of the tags of the service. */
+  tag: pattern,
+  labels: z.record(z.string().max(128), pattern),
+});
+export type SilenceMatch = z.infer<typeof silenceMatch>;
+
+export const silence = z.object({
+  id: z.string().min(1).max(64),
+  /** Who wants it. */
+  by: z.string().max(256),
+  reason: z.string().max(1_024),
+  match: silenceMatch,
+  startMs: unixMs,
+  /** Length of the silence, or of each one of a recurring silence. */
+  durationMs: z.number().int().positive().max(silenceMsMax),
+  /** Schedule from `startMs` until `endMs` (null: no end). Null for a silence that applies only once. */
+  recurring: z
+    .object({ cron: z.string().max(256), timezone: z.string().max(64), endMs: unixMs.nullable() })
+    .nullable(),
+});
+export type Silence = z.infer<typeof silence>;
+
+/** Without `startMs` it begins when the command is written, by the leader's clock. */
+export const silenceDraft = silence.extend({ startMs: unixMs.nullable() });
+export type SilenceDraft = z.infer<typeof silenceDraft>;
+
+/** Whether a silence applies now, and what it applies to. */
+export interface SilenceStatus extends Silence {
+  /** End of the current silence; null while it does not apply. */
+  readonly activeUntilMs: number | null;
+  /** Start of the next one; null if there is none. */
+  readonly nextMs: number | null;
+}
 
 export const silenceRpc = {
   /** Returns the silence and how many nodes and checks it applies to now. */

@@ -1,10 +1,5 @@
 /** Silences of notifications. Ended ones stay in the table until their place is needed. */
-import {
-  type Silence,
-  type SilenceDraft,
-  silence,
-  silencesMax,
-} from '../../../proto/schema/notify/silence.ts';
+import { type Silence, type SilenceDraft, silence, silencesMax } from '../../../proto/schema/rpc/silences.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { defineTable } from '../table.ts';

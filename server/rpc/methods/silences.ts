@@ -4,7 +4,7 @@ import { TimeSlices } from '../../../proto/filter/time-slices.ts';
 import type { Clock } from '../../../proto/host.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import type { SilenceMatch } from '../../../proto/schema/notify/silence.ts';
+import type { SilenceMatch } from '../../../proto/schema/rpc/silences.ts';
 import { silenceRpc } from '../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
 import { targetOf } from '../../fsm/planned-suppression.ts';

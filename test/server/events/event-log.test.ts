@@ -339,7 +339,8 @@ describe('damage and other logs', () => {
     await log.close();
     const files = disk.paths().filter((path) => path.endsWith('.log'));
     const [second, third] = files.slice(1).map((path) => Number(/(\d+)\.log$/.exec(path)?.[1]));
-    disk.flipBit(files[1]!, 4000);
+    // In the first write of the file. A damaged last write is cut off without a copy, as after a power loss.
+    disk.flipBit(files[1]!, 1000);
     const again = await open(disk, { logId, first: 1, last: 300, gaps: [] });
     expect([again.first, again.missing, again.damage]).toEqual([1, null, []]);
     await expect(again.read(second! + 15, all)).rejects.toMatchObject({ code: 'OFFSET_TRIMMED' });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Silence } from '../../../proto/schema/notify/silence.ts';
+import type { Silence } from '../../../proto/schema/rpc/silences.ts';
 import {
   activeUntil,
   matchesTarget,

@@ -19,6 +19,7 @@ function fakeMembership() {
     members: () => [member],
     member: (name: string) => (name === member.name ? member : undefined),
     onChange: (listener: (change: MembershipChange) => void) => listeners.push(listener),
+    onUserEvent: () => () => {},
   } as unknown as Membership;
   return {
     membership,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type SilenceDraft, silencesMax } from '../../../../proto/schema/notify/silence.ts';
+import { type SilenceDraft, silencesMax } from '../../../../proto/schema/rpc/silences.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
 import { FsmHarness, startMs } from '../../fsm-harness.ts';
 
