@@ -22,6 +22,7 @@ const longRounds = [
   'raft/operator',
   'raft/raft-cases',
   'raft/snapshot',
+  'security-guide',
   'stalled-agent',
   'terminal/doctor',
   'terminal/tmux',

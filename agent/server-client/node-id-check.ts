@@ -234,7 +234,7 @@ export class NodeIdCheck {
 
 /** `data` is the `NodeIdHolder`. */
 export function inUse(holder: NodeIdHolder): ExpectedError {
-  const text = `the node id of this agent is in use by the running agent ${holder.node} (${holder.address})`;
+  const text = `the node id of this agent is in use by the agent ${holder.node} (${holder.address})`;
   return new ExpectedError('NODE_ID_IN_USE', text, { data: holder });
 }
 

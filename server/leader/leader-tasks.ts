@@ -95,7 +95,7 @@ export class LeaderTasks {
     };
     this.#options = options;
     this.#leader = leader;
-    this.reconcile = new Reconcile(leader, limits.reconcile);
+    this.reconcile = new Reconcile({ ...leader, hasAccessControl: Boolean(limits.acl) }, limits.reconcile);
     this.agentWatch = new AgentWatch(leader);
     this.absences = new MissedAbsences(leader);
     this.autopilot = new Autopilot(

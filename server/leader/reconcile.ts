@@ -23,6 +23,8 @@ export interface ReconcilePorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly datacenter: string;
+  /** Every member can announce any name, id and address. With access control, only the agent changes those of a node. Default: false. */
+  readonly hasAccessControl?: boolean;
   /** Time of the cluster. */
   elapsedMs(): number;
   /** The current state on this server. */
@@ -117,8 +119,10 @@ export class Reconcile {
     const member = this.#ports.gossip.member(identity.node);
     if (member?.id !== identity.nodeId || !isUp(member)) return;
     const row = this.#ports.state().catalog.node(identity.node);
-    if (row !== undefined && (row.state === 'alive' || row.id !== identity.nodeId)) return;
-    this.#consider(member);
+    if (row?.id === identity.nodeId && row.state === 'alive') return;
+    // Gossip alone has started the replacement.
+    if (row !== undefined && row.id !== identity.nodeId && !this.#ports.hasAccessControl) return;
+    this.#consider(member, true);
     await this.#busy.get(identity.node);
   }
 
@@ -152,11 +156,18 @@ export class Reconcile {
     this.#leading.timer = this.#ports.clock.after(delayMs, () => this.#compare());
   }
 
-  #consider(member: GossipMember): void {
+  /** `isVerified`: an agent with the rights to this name and this id has stated them. */
+  #consider(member: GossipMember, isVerified = !this.#ports.hasAccessControl): void {
     if (this.#leading === null || this.#busy.has(member.name) || member.id === '') return;
     const row = this.#ports.state().catalog.node(member.name);
+    const former = this.#ports.state().catalog.nodeById(member.id);
+    const takesOver = row === undefined ? former !== undefined : row.external || row.id !== member.id;
+    if (takesOver && !isVerified && isUp(member)) {
+      if (row?.state === 'alive' && !row.external && member.copyOf !== row.id)
+        this.#start(row.name, () => this.#proposeNameLost(member, row));
+      return;
+    }
     if (row === undefined || row.external) {
-      const former = this.#ports.state().catalog.nodeById(member.id);
       if (!isUp(member)) return;
       if (former?.state === 'alive' && !former.external) this.#renamed.set(member.id, member.name);
       else this.#start(member.name, () => this.#enter(member, row));
@@ -212,11 +223,13 @@ export class Reconcile {
   async #enter(member: GossipMember, row: NodeRow | undefined): Promise<void> {
     this.#evidence.forget(member.name);
     const isKnown = row !== undefined && row.id === member.id && !row.external;
+    const announced = { address: member.host, datacenter: member.datacenter || this.#ports.datacenter };
+    const { address, datacenter } = isKnown && this.#ports.hasAccessControl ? row : announced;
     const identity: AgentIdentity = {
       node: member.name,
       nodeId: member.id,
-      address: member.host,
-      datacenter: member.datacenter === '' ? this.#ports.datacenter : member.datacenter,
+      address,
+      datacenter,
       // Only the agent knows these fields, so they keep their last values.
       taggedAddresses: (isKnown ? row.taggedAddresses : null) ?? { lan: member.host, wan: member.host },
       meta: (isKnown ? row.meta : null) ?? {},
@@ -228,8 +241,12 @@ export class Reconcile {
   async #replace(member: GossipMember, row: NodeRow): Promise<void> {
     if (member.copyOf === row.id) {
       await this.#propose({ kind: 'catalog.deregister', v: 1, node: row.name, serviceId: '', checkId: '' });
-    } else await this.#proposeFailed(row, { Reason: `node id ${member.id} took the name over` });
+    } else await this.#proposeNameLost(member, row);
     await this.#enter(member, undefined);
+  }
+
+  #proposeNameLost(member: GossipMember, row: NodeRow): Promise<void> {
+    return this.#proposeFailed(row, { Reason: `node id ${member.id} took the name over` });
   }
 
   /** This server's gossip may have missed an exit that an earlier leader saw. Then other members are asked first. */

@@ -24,6 +24,13 @@ export function read(document: string): string {
   return readFileSync(root + document, 'utf8');
 }
 
+/** The text under a heading, up to the next heading of level 2 or 3. */
+export function sectionOf(markdown: string, heading: string): string {
+  const section = markdown.split(/^#{2,3} /m).find((text) => text.startsWith(`${heading}\n`));
+  if (section === undefined) throw new Error(`there is no heading "${heading}"`);
+  return section.slice(heading.length);
+}
+
 export function blocksOf(markdown: string): Block[] {
   return [...markdown.matchAll(fenced)].map(([, language = '', text = '']) => ({ language, text }));
 }

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect } from 'vitest';
 import { type Ports, program } from '../e2e/agents.ts';
-import { blocksOf, read } from './documents.ts';
+import { blocksOf, read, sectionOf } from './documents.ts';
 
 /** Such commands change the machine. The scripts in test/package run them. */
 const installs = /\b(sudo|npm|docker) /;
@@ -51,8 +51,10 @@ export class Walkthrough {
     return text.replace(new RegExp(pattern, 'g'), (found) => String(this.#replacements[found]));
   }
 
-  async follow(document: string): Promise<void> {
-    const blocks = blocksOf(this.localized(read(document)));
+  /** With `heading`, only that section, for guides whose steps are on different hosts. */
+  async follow(document: string, heading?: string): Promise<void> {
+    const markdown = heading === undefined ? read(document) : sectionOf(read(document), heading);
+    const blocks = blocksOf(this.localized(markdown));
     const runsBefore = this.#runs;
     for (const [index, { language, text }] of blocks.entries()) {
       const file = /^# (\S+\.(?:yaml|hcl))\n/.exec(text)?.[1];
@@ -61,7 +63,8 @@ export class Walkthrough {
       else if (language === 'sh' && !installs.test(text))
         await this.#run(text, next?.language === 'text' ? next.text : null);
     }
-    expect(this.#runs, `commands in ${document}`).toBeGreaterThan(runsBefore);
+    if (heading !== undefined) expect(blocks, heading).not.toEqual([]);
+    else expect(this.#runs, `commands in ${document}`).toBeGreaterThan(runsBefore);
   }
 
   stop(): void {

@@ -1,5 +1,4 @@
 /** Runs the commands of the guides with real agents, as a new user would. */
-import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -71,19 +70,6 @@ describeWithPeers('commands of the documents', ['python3', 'curl', 'dig', 'check
     const { fleet } = await prepare();
     const [server] = await fleet.startServers(1);
     await new Walkthrough(fleet.folder, server!.ports).follow('docs/production.md');
-  });
-
-  test('the commands of the security guide work with its configuration', async () => {
-    const { fleet, user, startServer } = await prepare();
-    const management = randomUUID();
-    user.save('etc/rollcall/management-token', `${management}\n`);
-    user.save('etc/rollcall/agent-token', `${randomUUID()}\n`);
-    const [configuration] = blocksOf(user.localized(read('docs/security.md')));
-    const server = await startServer(configuration!.text);
-    await fleet.until('the management token exists', () =>
-      server.get(`/v1/acl/token/self?token=${management}`),
-    );
-    await user.follow('docs/security.md');
   });
 
   test('the commands of the guide to notifications work', async () => {

@@ -4,6 +4,14 @@ import type { Mutant } from './mutant.ts';
 /** Who is calling, and which RPC methods it may call. */
 const callers: readonly Mutant[] = [
   {
+    name: 'gossip-takes-node',
+    bug: 'a member gets the name or the id of a failed node without a token for it',
+    test: 'test/server/rpc/caller.test.ts',
+    file: 'server/leader/leader-tasks.ts',
+    from: 'Boolean(limits.acl)',
+    to: 'false',
+  },
+  {
     name: 'role-from-hello',
     bug: 'a host with a client certificate joins as a server',
     test: 'test/proto/rpc/tls.test.ts',

@@ -119,7 +119,7 @@ async function takeNewNodeId(
   logger: Logger,
 ): Promise<void> {
   const { node, address } = data as NodeIdHolder;
-  const other = `the running agent ${node} (${address})`;
+  const other = `the agent ${node} (${address})`;
   if (nodeId !== null) {
     const text = `node_id ${nodeId} is in use by ${other}: remove node_id from the configuration, or set another one`;
     throw new Exit(exitFailed, text);

@@ -10,9 +10,9 @@ import { defineMethods } from '../method.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
   'notify.acknowledge': {
-    access: ({ signature }, { caller }) => {
-      // A signature takes the place of a token. The leader verifies it.
-      if (signature === null) caller.access().require('operator:write');
+    access: ({ signature, node, check }, { caller }) => {
+      // A signature takes the place of a token, but covers only the incident. The leader verifies it.
+      if (signature === null || node !== '' || check !== '') caller.access().require('operator:write');
     },
     runsOn: 'leader',
     idempotency: 'idempotent',

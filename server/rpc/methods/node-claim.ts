@@ -32,8 +32,15 @@ async function findHolder(
   const isVerified = wasForwarded ? params.isVerified : ownsNode(context, caller, claim);
   const ask = (rpc: Pick<Rpc, 'call'>, timeoutMs: number) =>
     rpc.call('node.claim', { claim, isVerified }, { timeoutMs });
+  const state = context.consensus()?.fsm.state;
+  const owner = state?.catalog.nodeById(nodeId);
+  // A copied or renamed client agent with a token for only its own name could never write under this id, even if the owner has stopped.
+  const ownsOnlyName =
+    !wasForwarded && !isVerified && ownsNode(context, caller, { node: claim.node, nodeId: '' });
+  if (ownsOnlyName && owner !== undefined && !state?.servers.has(nodeId))
+    return { holder: { node: owner.name, address: owner.address } };
   // An id that is not in the catalog yet belongs to the node that claims it.
-  const node = context.consensus()?.fsm.state.catalog.nodeById(nodeId)?.name ?? claim.node;
+  const node = owner?.name ?? claim.node;
   const agents = context.agents(nodeId).map((agent) => {
     const answer = verifyAgent(context, agent, { node, nodeId }).then(() => ask(agent, agentTimeoutMs));
     return holderOf(answer, context.clock, agentTimeoutMs);

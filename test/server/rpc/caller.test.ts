@@ -70,7 +70,13 @@ async function start(token = 'a1') {
     host.start();
     await settle(8_000);
   };
-  return { system, agent, rpc, settle, wait, output, pose, startCopy, restart };
+  const rows = async (node: string) => {
+    const read = async (of: 'node' | 'nodeChecks') =>
+      (await wait(rpc.call('catalog.query', { query: { of, node }, mode: 'default', maxStaleMs: null })))
+        .rows;
+    return { nodes: (await read('node')).nodes, checks: (await read('nodeChecks')).checks };
+  };
+  return { system, agent, rows, rpc, settle, wait, output, pose, startCopy, restart };
 }
 
 const idOf = ({ api }: SystemHost) => api!.facts.nodeId;
@@ -140,16 +146,79 @@ test.each(['copy', 'a1', ''])('a copied host with the token "%s" takes a new nod
   expect(idOf(agent)).toBe(nodeId);
 });
 
-test('a copy with a token for another name gives up the id even if it has been running longer', async () => {
+test('a copy without a token gives up the id even if it has been running longer', async () => {
   const { agent, settle, startCopy } = await start();
   const nodeId = idOf(agent);
   agent.end('kill');
-  const copy = await startCopy('copy', 1_000);
+  const copy = await startCopy('', 1_000);
   expect(idOf(copy)).toBe(nodeId);
   agent.start();
   await settle(15_000);
   expect(idOf(agent)).toBe(nodeId);
   expect(idOf(copy)).not.toBe(nodeId);
+});
+
+test('a copy with its own token gets a new id and into the catalog while the original is stopped', async () => {
+  const { agent, settle, output, startCopy } = await start();
+  const nodeId = idOf(agent);
+  agent.end('kill');
+  await settle(30_000);
+  expect(idOf(await startCopy('copy'))).not.toBe(nodeId);
+  expect(await output('copy')).toContain('TCP connect');
+});
+
+test.each([
+  ['id', 'stolen', true],
+  ['name', 'a1', false],
+  ['name and id', 'a1', true],
+])('a member that announces the %s of a failed node does not get its row', async (_, name, hasId) => {
+  const { system, agent, settle, wait, rows } = await start();
+  const nodeId = idOf(agent);
+  agent.end('kill');
+  await settle(90_000);
+  const stolen = system.addHost('other', false);
+  stolen.rename(name);
+  setToken(stolen, 'stolen');
+  stolen.start();
+  await settle(8_000);
+  const { membership } = stolen.api!;
+  if (hasId) await wait(membership.setTags({ ...membership.self().tags, id: nodeId }));
+  await settle(8_000);
+  expect(system.leader!.api!.membership.member(name)?.address.host).toBe(stolen.host.site);
+  const { nodes, checks } = await rows('a1');
+  expect(nodes).toMatchObject([{ id: nodeId, address: agent.host.site }]);
+  expect(nodes[0]?.state).toBe(name === 'a1' && hasId ? 'alive' : 'failed');
+  expect(checks.map(({ id }) => id)).toContain('shop');
+});
+
+test.each(['reinstalled', 'moved'])('a %s host with the token of a failed node gets its row', async (how) => {
+  const { system, agent, settle, rows } = await start();
+  agent.end('kill');
+  await settle(90_000);
+  const next = system.addHost('other', false);
+  if (how === 'moved') next.host.disk.copyFrom(agent.host.disk);
+  next.rename('a1');
+  setToken(next, 'a1');
+  next.start();
+  await settle(15_000);
+  expect((await rows('a1')).nodes).toMatchObject([
+    { id: idOf(next), address: next.host.site, state: 'alive' },
+  ]);
+});
+
+test('the gossip key is enough to add a node to the catalog', async () => {
+  const { rows } = await start('');
+  expect((await rows('a1')).nodes).toMatchObject([{ state: 'alive' }]);
+});
+
+test('the gossip key is enough to make a failed node leave, which removes its checks', async () => {
+  const { agent, settle, wait, rows, startCopy } = await start();
+  const stolen = await startCopy('');
+  agent.end('kill');
+  await settle(40_000);
+  await wait(stolen.api!.membership.forceLeave('a1', { prune: false }));
+  await settle(5_000);
+  expect((await rows('a1')).checks).toEqual([]);
 });
 
 test('without a leader, a copy is detected and a stolen host still displaces no agent', async () => {

@@ -209,3 +209,9 @@ test('an open stream ends when its token is deleted', async () => {
   await until(cluster, deleteToken(leader.rpc, 'backup'));
   await expect(until(cluster, items.next())).rejects.toMatchObject({ code: 'TOKEN_UNKNOWN' });
 });
+
+test('the signature of an incident gives no right to name a node or a check', async () => {
+  const params = { incident: 'x', node, check: 'disk', by: 'me', signature: 'x' };
+  const answer = shared.leader.handlers!.calls['notify.acknowledge'](params, peers.anonymous);
+  await expect(until(shared.cluster, answer)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+});
