@@ -1,5 +1,6 @@
-/** Checks that all mutants match the sources, and runs four of them. `run.ts` runs all. */
+/** Checks that all mutants match the sources, and runs five of them. `run.ts` runs all. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { failedTest } from './failed-test.ts';
 import { mutants } from './mutants.ts';
 import { MutantTree, mutated } from './tree.ts';
 
@@ -25,4 +26,9 @@ test.each([
 ])('the simulator finds %s by the rule: %s', async (name, rule) => {
   const mutant = mutants.find((each) => each.name === name)!;
   expect(await tree.detect(mutant, { first: 1, count: 5, minutes })).toMatchObject({ rule });
+});
+
+test('a test finds that a server sends all rows to every token', async () => {
+  const mutant = mutants.find(({ name }) => name === 'unfiltered-read')!;
+  expect(await failedTest(root, mutant, mutant.test!)).toContain('is filtered by the token');
 });
