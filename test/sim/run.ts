@@ -1,4 +1,5 @@
-/** `npm run sim`: simulates one or many seeds; see `usage`. Many seeds run in parallel, and the first failure ends the program. */
+/** `npm run sim`: simulates one or many seeds; see `usage`. Many seeds run in parallel, and those that failed are listed at the end. */
+import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
@@ -14,6 +15,7 @@ npm run sim -- --notify [OPTIONS]   notifications of three servers
 
 --seed SEED         default: random
 --seeds COUNT       runs COUNT seeds, starting with the number SEED
+--workers COUNT     seeds at the same time; default: the number of processors
 --minutes MINUTES   virtual time with faults; default 1, with --gossip 2
 --nodes COUNT       servers, default 5; with --gossip members, default 50
 --agents COUNT      agents that are not servers
@@ -22,14 +24,10 @@ npm run sim -- --notify [OPTIONS]   notifications of three servers
 --subscribers COUNT only for servers: readers of the event log
 --early-batch N     only for servers: commands that a leader appends without waiting for earlier ones`;
 
-/** After a failure, the first line of the timeline and this number of its last lines are printed. */
-const timelineLinesMax = 60;
-
 if (isMainThread) await main();
 else {
   const port = parentPort!;
   port.on('message', (seed: string) => {
-    // A rejection is a bug of the simulator and ends the worker.
     void runSeed(seed, workerData as SeedOptions).then((result) => port.postMessage(result));
   });
 }
@@ -66,19 +64,24 @@ async function main(): Promise<void> {
   const simulated = system ? 'whole agents and servers' : gossip ? 'gossip' : servers;
   console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
   if (count === 1) {
-    report(await runSeed(values.seed, options));
+    const result = await runSeed(values.seed, options);
+    if (result.failures.length > 0)
+      console.log(['What happened, in virtual seconds:', ...result.timeline].join('\n  '));
+    report(result);
     return;
   }
   const first = integer('seed', values.seed, 0);
   const startedMs = performance.now();
-  await runInParallel(
+  const failed = await runInParallel(
     Array.from({ length: count }, (_, n) => String(first + n)),
     options,
+    integer('workers', values.workers, 1),
   );
   const seconds = (performance.now() - startedMs) / 1_000;
   console.log(
-    `All ${count} seeds passed in ${seconds.toFixed(1)} s (${Math.round((3_600 * count) / seconds)} per hour).`,
+    `${count - failed.length} of ${count} seeds passed in ${seconds.toFixed(1)} s (${Math.round((3_600 * count) / seconds)} per hour).`,
   );
+  if (failed.length > 0) console.log(`Failed seeds: ${failed.join(' ')}`);
 }
 
 function parseOptions() {
@@ -93,6 +96,7 @@ function parseOptions() {
         notify: flag,
         seed: { type: 'string', default: String(Date.now() % 1_000_000) },
         seeds: { type: 'string', default: '1' },
+        workers: { type: 'string', default: String(availableParallelism()) },
         nodes: text,
         minutes: text,
         faults: text,
@@ -107,46 +111,47 @@ function parseOptions() {
   }
 }
 
-/** One worker per processor; each runs one seed at a time. */
-function runInParallel(seeds: readonly string[], options: SeedOptions): Promise<void> {
+/** Each worker runs one seed at a time. Resolves with the seeds that failed. */
+async function runInParallel(
+  seeds: readonly string[],
+  options: SeedOptions,
+  workers: number,
+): Promise<string[]> {
   const waiting = [...seeds];
-  let left = seeds.length;
-  return new Promise((resolve, reject) => {
-    for (let n = Math.min(availableParallelism(), seeds.length); n > 0; n--) {
-      const worker = new Worker(new URL(import.meta.url), { workerData: options });
-      const next = () => {
-        const seed = waiting.shift();
-        if (seed !== undefined) worker.postMessage(seed);
-        else void worker.terminate();
-      };
-      worker.on('error', reject);
-      worker.on('message', (result: SeedResult) => {
+  const failed = new Set<string>();
+  const work = async () => {
+    let worker: Worker | null = null;
+    for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
+      worker ??= new Worker(new URL(import.meta.url), { workerData: options });
+      worker.postMessage(seed);
+      try {
+        const [result] = (await once(worker, 'message')) as [SeedResult];
         report(result);
-        left -= 1;
-        if (left === 0) resolve();
-        next();
-      });
-      next();
+        if (result.failures.length > 0) failed.add(seed);
+      } catch (error) {
+        // An uncaught error has ended the worker.
+        console.log(`Seed ${seed} failed:`, error);
+        process.exitCode = 1;
+        failed.add(seed);
+        worker = null;
+      }
     }
-  });
+    await worker?.terminate();
+  };
+  await Promise.all(Array.from({ length: workers }, work));
+  return seeds.filter((seed) => failed.has(seed));
 }
 
-/** A failure ends the program. */
-function report({ seed, failures, timeline, summary, repeat }: SeedResult): void {
-  if (failures.length === 0) {
-    console.log(`Seed ${seed} passed: ${summary}`);
-    return;
-  }
-  const isLong = timeline.length > timelineLinesMax;
-  const shown = isLong ? [timeline[0], '…', ...timeline.slice(-timelineLinesMax)] : timeline;
-  console.log(`Seed ${seed} failed. What happened, in virtual seconds:`);
-  for (const line of shown) console.log(`  ${line}`);
-  for (const failure of failures) console.log(`Violated rule: ${failure}`);
-  console.log(`Repeat with: ${repeat}`);
-  process.exit(1);
+function report({ seed, failures, summary, repeat }: SeedResult): void {
+  console.log(`Seed ${seed} ${failures.length === 0 ? 'passed' : 'failed'}: ${summary}`);
+  if (failures.length === 0) return;
+  for (const failure of failures) console.log(`  Violated rule: ${failure}`);
+  console.log(`  Repeat with: ${repeat}`);
+  process.exitCode = 1;
 }
 
 function faultKinds(text: string): SystemFaultKind[] {
+  if (text === 'all') return [...systemFaultKinds];
   return text.split(',').map((kind) => {
     if (isSystemFaultKind(kind)) return kind;
     return exitWithUsageError(`--faults: unknown kind "${kind}"; known are ${systemFaultKinds.join(', ')}`);

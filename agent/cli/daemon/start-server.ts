@@ -30,7 +30,7 @@ function realReceivers(context: ServerContext): Pick<NotifyPorts, 'makeReceiver'
 /** The simulator has its own receivers. */
 export async function startServer(
   context: ServerContext,
-  makeReceiver: NotifyPorts['makeReceiver'] = realReceivers(context).makeReceiver,
+  { makeReceiver, ping } = realReceivers(context),
 ): Promise<ListeningServer> {
   const { config, folder, disk, clock, random, logger, identity } = context;
   const gossip = new DeferredGossipView(random);
@@ -77,7 +77,7 @@ export async function startServer(
       );
       return transport;
     },
-    notify: { config: () => context.currentConfig().notify, makeReceiver, ping: realReceivers(context).ping },
+    notify: { config: () => context.currentConfig().notify, makeReceiver, ping },
     defer: (run) => context.defer(run),
     onHalt: (error) => context.onHalt(error),
   });

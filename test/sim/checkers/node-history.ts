@@ -4,13 +4,14 @@
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { wallStartMs } from '../machine/clock.ts';
+import { type Period, Periods } from './periods.ts';
 
-export interface Absence {
+export interface Absence extends Period {
   readonly kind: 'failed' | 'left';
-  readonly fromMs: number;
-  /** Infinity while it lasts. */
-  untilMs: number;
 }
+
+/** A failure may be logged this long after its end: the last attempts to reach the host must time out first. */
+export const verdictMs = 10_000;
 
 /** An absence of this length must be in the event log: time for failure detection, confirmation and the leader's proposal. */
 const detectedMs = { failed: 20_000, left: 5_000 } as const;
@@ -23,6 +24,12 @@ interface Result {
 export class NodeHistory {
   readonly name: string;
   readonly absences: Absence[] = [];
+  /** The network kept the host from a majority of the servers. They cannot tell that from a failure. */
+  readonly cutOff = new Periods();
+  /** The servers had a quorum, and no message of this host could get to them, not even through other hosts. */
+  readonly gone = new Periods();
+  /** Rises with each change of `statuses`. */
+  changes = 0;
   /** Results of each check in order, without repetitions. */
   readonly #results = new Map<string, Result[]>();
   /** When a reload removed a check. */
@@ -39,6 +46,7 @@ export class NodeHistory {
   }
 
   left(kind: Absence['kind'], nowMs: number): void {
+    if (this.absences.at(-1)?.untilMs === Number.POSITIVE_INFINITY) return;
     this.absences.push({ kind, fromMs: nowMs, untilMs: Number.POSITIVE_INFINITY });
   }
 
@@ -56,11 +64,21 @@ export class NodeHistory {
     if (results.at(-1)?.status === status) return;
     results.push({ status, atMs: nowMs });
     this.changedMs = nowMs;
+    this.changes += 1;
   }
 
   /** A reload has removed the check. */
   removed(check: string, nowMs: number): void {
     this.#removedMs.set(check, nowMs);
+    this.changes += 1;
+  }
+
+  /** The last result of each check; '' if the check was removed. */
+  statuses(): [check: string, status: string][] {
+    return [...this.#results].map(([check, results]) => [
+      check,
+      this.#removedMs.has(check) ? '' : results.at(-1)!.status,
+    ]);
   }
 
   /** The first difference between the events of this node and what happened; '' when there is none. */
@@ -91,15 +109,17 @@ export class NodeHistory {
 
   /** Absences that ended before the node joined the catalog may be missing. */
   #compareAbsences(events: readonly HealthEvent[], joinedMs: number, nowMs: number): string {
+    const absences = this.absences.filter((absence) => !this.#isPartOfCut(absence));
     const missing = new Set(this.absences);
     for (const event of events) {
       const { Kind, To, Offset } = event;
       if (Kind !== 'node.failed' && Kind !== 'node.left') continue;
       const absence = [...missing].findLast(({ kind, fromMs }) => kind === To && fromMs <= timeOf(event) + 1);
-      if (absence === undefined) return `event ${Offset} says that ${this.name} ${To}, but it did not`;
-      missing.delete(absence);
+      if (absence !== undefined) missing.delete(absence);
+      else if (To !== 'failed' || !this.cutOff.overlaps(0, timeOf(event)))
+        return `event ${Offset} says that ${this.name} ${To}, but it did not`;
     }
-    for (const absence of missing) {
+    for (const absence of absences.filter((each) => missing.has(each))) {
       const { kind, fromMs, untilMs } = absence;
       if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < detectedMs[kind]) continue;
       // A short return may be missing too. The event log then has two absences as one.
@@ -108,6 +128,11 @@ export class NodeHistory {
       return `${this.name} ${kind} at ${(fromMs / 1_000).toFixed(3)} s, and the event log does not have it`;
     }
     return '';
+  }
+
+  /** For the servers the host is absent already. `liveness.ts` checks the events of that time. */
+  #isPartOfCut({ fromMs }: Absence): boolean {
+    return this.cutOff.overlaps(fromMs - verdictMs, fromMs + 1_000);
   }
 
   #compareResults(events: readonly HealthEvent[]): string {
@@ -146,10 +171,10 @@ export class NodeHistory {
 }
 
 /** Virtual milliseconds. */
-function timeOf({ Time }: HealthEvent): number {
+export function timeOf({ Time }: HealthEvent): number {
   return Date.parse(Time) - wallStartMs;
 }
 
-function isNodeState(kind: string): boolean {
+export function isNodeState(kind: string): boolean {
   return ['node.joined', 'node.recovered', 'node.failed', 'node.left', 'node.reaped'].includes(kind);
 }

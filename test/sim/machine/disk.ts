@@ -45,6 +45,8 @@ export class SimDisk implements Disk {
   readonly injectedErrors: { readonly name: string; readonly code: string }[] = [];
   /** Added to the duration of each operation. */
   slowMs = 0;
+  /** Every write fails, also into preallocated space, as on a full copy-on-write file system. */
+  isFull = false;
 
   readonly #random: Random;
   readonly #clock: Clock | undefined;
@@ -214,6 +216,7 @@ export class SimDisk implements Disk {
   }
 
   #freeBytes(file: SimFile, position: number): number {
+    if (this.isFull) return 0;
     if (this.#bytesMax === Number.POSITIVE_INFINITY) return this.#bytesMax;
     return Math.max(0, this.#bytesMax - this.bytes() + file.length - position);
   }
@@ -266,7 +269,8 @@ export class SimDisk implements Disk {
       },
       preallocate: async (length) => {
         await operation('preallocate');
-        if (this.bytes() + Math.max(0, length - file.length) > this.#bytesMax) throw failure('ENOSPC', path);
+        if (this.isFull || this.bytes() + Math.max(0, length - file.length) > this.#bytesMax)
+          throw failure('ENOSPC', path);
         if (length > file.length) file.truncate(length);
         file.persistAll(file.changes());
       },

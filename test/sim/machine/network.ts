@@ -6,6 +6,7 @@
  */
 import type { StreamFailure, StreamReader } from '../../../agent/gossip/stream-transport.ts';
 import type { Clock, Endpoint } from '../../../proto/host.ts';
+import { Firewall, type Flow, reverse } from './firewall.ts';
 import type { SeededRandom } from './random.ts';
 
 export interface LinkQuality {
@@ -43,6 +44,8 @@ const retransmitMs = 200;
 
 export class VirtualNetwork {
   linkQuality: LinkQuality;
+  /** Applies to `send`, `exchange` and `VirtualTcp`. */
+  readonly firewall: Firewall;
   readonly counters: NetworkCounters = {
     packets: 0,
     packetBytes: 0,
@@ -61,6 +64,7 @@ export class VirtualNetwork {
   constructor(clock: Clock, random: SeededRandom, quality: LinkQuality = perfectLink) {
     this.#clock = clock;
     this.#random = random;
+    this.firewall = new Firewall(clock, random);
     this.linkQuality = { ...quality };
   }
 
@@ -80,6 +84,7 @@ export class VirtualNetwork {
 
   send(from: Endpoint, to: Endpoint, packet: Uint8Array): void {
     this.counters.packetBytes += packet.length;
+    if (!this.firewall.passes({ from: from.host, to: to.host, traffic: 'gossip-udp' }, packet.length)) return;
     this.sendUnreliably(from.host, to.host, () => {
       this.#trace(to, packet);
       this.#listeners.get(keyOf(to))?.receivePacket(from, packet);
@@ -121,25 +126,42 @@ export class VirtualNetwork {
     const fail = (reason: StreamFailure) => end(() => reader?.fail(reason));
     const back = (run: () => void) => this.deliverAfter(to.host, from.host, this.streamDelayMs(), run);
     this.#clock.after(timeoutMs, () => fail('timeout'));
-    this.deliverAfter(from.host, to.host, this.streamDelayMs(), () => {
-      const listener = this.#listeners.get(keyOf(to));
-      if (listener === undefined) return back(() => fail('refused'));
-      this.#trace(to, request);
-      if (reader?.open !== undefined) back(() => open && reader.open?.());
+    const flow: Flow = { from: from.host, to: to.host, traffic: 'gossip-tcp' };
+    const attempt = (pass: () => void) => ({ isWanted: () => open, pass, fail });
+    const readReply = (reply: Uint8Array) => {
+      if (!open || reader === null) return;
+      this.#trace(from, reply);
+      if (this.#feed(reader, reply).done) open = false;
+      else fail('closed');
+    };
+    const serve = (listener: Listener) => {
       const server = listener.acceptStream(from);
       const step = this.#feed(server, request);
       if (!step.done) return server.fail('closed');
       const { reply } = step;
       if (reply === null) return back(() => fail('closed'));
       this.counters.exchangeBytes += reply.length;
-      back(() => {
-        if (!open || reader === null) return;
-        this.#trace(from, reply);
-        const answer = this.#feed(reader, reply);
-        if (answer.done) open = false;
-        else fail('closed');
-      });
-    });
+      this.firewall.transmit(
+        reverse(flow),
+        reply.length,
+        attempt(() => back(() => readReply(reply))),
+      );
+    };
+    const accept = () => {
+      const listener = this.#listeners.get(keyOf(to));
+      if (listener === undefined) return back(() => fail('refused'));
+      this.#trace(to, request);
+      if (reader?.open !== undefined) back(() => open && reader.open?.());
+      this.firewall.transmit(
+        flow,
+        request.length,
+        attempt(() => serve(listener)),
+      );
+    };
+    this.firewall.connect(
+      flow,
+      attempt(() => this.deliverAfter(from.host, to.host, this.streamDelayMs(), accept)),
+    );
   }
 
   /** Delay of a piece of a stream, including retransmissions. */

@@ -10,6 +10,7 @@ import type {
   StreamNetwork,
   StreamServer,
 } from '../../../proto/rpc/byte-stream.ts';
+import type { Firewall, Flow } from './firewall.ts';
 import type { SimHost } from './host.ts';
 import type { VirtualProcess } from './process.ts';
 import { type ChannelEnd, type ChannelEnvironment, ReliableChannel } from './reliable-channel.ts';
@@ -83,7 +84,17 @@ export class VirtualTcp {
       };
       if (signal?.aborted) abort();
       else signal?.addEventListener('abort', abort, { once: true });
-      connect();
+      network.firewall.connect(
+        { from: client.site, to: to.host, traffic: 'rpc' },
+        {
+          isWanted: () => !isSettled && !client.process.stopped,
+          pass: connect,
+          fail: (reason) =>
+            client.process.deliver(() =>
+              fail(reason === 'refused' ? 'connection refused' : 'no route to host'),
+            ),
+        },
+      );
     });
   }
 
@@ -105,6 +116,10 @@ class VirtualStream implements ByteStream {
   other!: VirtualStream;
   readonly #process: VirtualProcess;
   readonly #channel: ReliableChannel;
+  readonly #firewall: Firewall;
+  readonly #flow: Flow;
+  /** Writes that have not passed the firewall, or are not acknowledged. The first one delays all others. */
+  readonly #unsent: { readonly bytes: number; arrive(): void }[] = [];
   #events: ByteStreamEvents | null = null;
   /** Data that arrived before `receive` was called. */
   #unread: Uint8Array[] = [];
@@ -115,10 +130,13 @@ class VirtualStream implements ByteStream {
   constructor(environment: ChannelEnvironment, own: Socket, peer: Socket, remote: Endpoint) {
     this.remote = remote;
     this.#process = own.process;
+    this.#firewall = environment.network.firewall;
+    this.#flow = { from: own.site, to: peer.site, traffic: 'rpc' };
     this.#channel = new ReliableChannel(environment, own, peer, () => this.#reset());
     // The kernel of a host resets the connections of a process that has ended.
     const stop = own.host.onEnd(() => {
       const { network } = environment;
+      if (!this.#firewall.passes(this.#flow, 0)) return;
       network.deliverAfter(own.site, peer.site, network.streamDelayMs(), () => this.other.#reset());
     });
     this.#onClosed = stop;
@@ -138,7 +156,7 @@ class VirtualStream implements ByteStream {
     if (this.#state !== 'open') return;
     const chunk = new Uint8Array(bytes);
     this.bufferedBytes += chunk.length;
-    this.#channel.push(() => {
+    this.#send(chunk.length, () => {
       this.bufferedBytes -= chunk.length;
       this.other.#take(chunk);
       if (this.bufferedBytes === 0) this.#process.deliver(() => this.#events?.onDrain());
@@ -148,7 +166,7 @@ class VirtualStream implements ByteStream {
   end(): void {
     if (this.#state !== 'open') return;
     this.#state = 'ended';
-    this.#channel.push(() => {
+    this.#send(0, () => {
       this.other.end();
       this.other.#close();
     });
@@ -156,13 +174,41 @@ class VirtualStream implements ByteStream {
 
   destroy(): void {
     if (this.#state === 'closed') return;
-    this.#channel.push(() => this.other.#reset());
+    this.#send(0, () => this.other.#reset());
     this.#close();
   }
 
+  #send(bytes: number, arrive: () => void): void {
+    if (this.#unsent.push({ bytes, arrive }) === 1) this.#sendNext();
+  }
+
+  /** Small writes that have waited share a segment. */
+  #sendNext(): void {
+    const count = this.#unsent.length;
+    if (count === 0) return;
+    const bytes = this.#unsent.reduce((sum, write) => sum + write.bytes, 0);
+    const attempt = (pass: () => void) => ({
+      isWanted: () => !this.#process.stopped,
+      pass,
+      fail: () => this.#reset(),
+    });
+    const acknowledged = () => {
+      this.#unsent.splice(0, count);
+      this.#sendNext();
+    };
+    const passed = () => {
+      for (const { arrive } of this.#unsent.slice(0, count)) this.#channel.push(arrive);
+      this.#firewall.acknowledge(this.#flow, attempt(acknowledged));
+    };
+    this.#firewall.transmit(this.#flow, bytes, attempt(passed));
+  }
+
   #take(chunk: Uint8Array): void {
-    if (this.#state === 'closed') return;
-    if (this.#events === null || this.#unread.length > 0) this.#unread.push(chunk);
+    if (this.#state === 'closed') {
+      // The kernel answers data for a closed socket with a reset, also if its earlier packets were lost.
+      const isUnknown = this.#unsent.length > 0;
+      if (isUnknown && this.#firewall.passes(this.#flow, 0)) this.#channel.push(() => this.other.#reset());
+    } else if (this.#events === null || this.#unread.length > 0) this.#unread.push(chunk);
     else this.#events.onData(chunk);
   }
 

@@ -4,11 +4,13 @@ import { loadConfig } from '../../../agent/config/load.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { falseFailure } from '../checkers/liveness.ts';
 import { NotificationsChecker } from '../checkers/notifications.ts';
 import { ReferenceLog } from '../checkers/reference-log.ts';
 import { SubscriberChecker } from '../checkers/subscriber.ts';
 import { Violations } from '../checkers/violations.ts';
 import { VirtualClock } from '../machine/clock.ts';
+import type { FirewallRule } from '../machine/firewall.ts';
 import { SimHost } from '../machine/host.ts';
 import { perfectLink, VirtualNetwork } from '../machine/network.ts';
 import { SeededRandom } from '../machine/random.ts';
@@ -17,6 +19,7 @@ import { Trace } from '../machine/trace.ts';
 import { subscribe } from '../servers/subscriber.ts';
 import { SystemHost } from './host.ts';
 import { notifySettings, SimReceivers } from './receivers.ts';
+import { Truth } from './truth.ts';
 
 export interface WholeSystemOptions {
   readonly seed: number | string;
@@ -53,7 +56,7 @@ export class WholeSystem {
   /** What happened, in order, as text. */
   readonly timeline: string[] = [];
   readonly notifications = new NotificationsChecker(this.violations);
-  readonly #receivers: SimReceivers;
+  readonly receivers: SimReceivers;
   readonly tcp: VirtualTcp;
   readonly #configs: Configs;
   #sites = 0;
@@ -62,7 +65,7 @@ export class WholeSystem {
   private constructor(seed: number | string, configs: Configs) {
     this.random = new SeededRandom(seed);
     this.network = new VirtualNetwork(this.clock, this.random.fork('network'), perfectLink);
-    this.#receivers = new SimReceivers(this.random.fork('receivers'), this.notifications);
+    this.receivers = new SimReceivers(this.random.fork('receivers'), this.notifications);
     this.tcp = new VirtualTcp(this);
     this.#configs = configs;
     this.subscribers = Array.from(
@@ -90,6 +93,10 @@ export class WholeSystem {
     return this.hosts.filter(({ isServer }) => isServer);
   }
 
+  get clients(): SystemHost[] {
+    return this.hosts.filter(({ isServer }) => !isServer);
+  }
+
   get leader(): SystemHost | undefined {
     return this.servers.find(({ isLeader }) => isLeader);
   }
@@ -104,7 +111,7 @@ export class WholeSystem {
       random: this.random.fork(name),
       config: isServer ? this.#configs.server : this.#configs.agent,
       logger: silent,
-      receivers: this.#receivers,
+      receivers: this.receivers,
       onEnd: (ended, error) => this.#onEnd(ended, error),
     });
     this.hosts.push(host);
@@ -114,6 +121,27 @@ export class WholeSystem {
   start(): void {
     for (const host of this.hosts) host.start();
     for (const subscriber of this.subscribers) void this.#subscribe(subscriber);
+    new Truth(this).start();
+  }
+
+  /** Drops all packets between two groups, or does what `rule` says. Returns the function that repairs it. */
+  cut(from: readonly SystemHost[], to: readonly SystemHost[], rule: FirewallRule = {}): () => void {
+    const sites = (hosts: readonly SystemHost[]) => hosts.map(({ host }) => host.site);
+    return this.network.firewall.add({ ...rule, from: sites(from), to: sites(to) });
+  }
+
+  /** Separates these hosts from all others. Returns the function that repairs it. */
+  split(side: readonly SystemHost[], rule: FirewallRule = {}): () => void {
+    return this.cut(
+      side,
+      this.hosts.filter((host) => !side.includes(host)),
+      rule,
+    );
+  }
+
+  /** The leader may reject it, for example during another transfer. */
+  transferLeadership(to: SystemHost): void {
+    this.leader?.api?.rpc.call('leader.transfer', { to: to.api!.facts.nodeId }).catch(() => {});
   }
 
   newSite(): string {
@@ -164,6 +192,10 @@ export class WholeSystem {
     if (this.referenceLog.last === last) return;
     const { Offset, Kind, Node, Check, From, To, Time } = event;
     this.note(`  event ${Offset} of ${Time.slice(14, -1)}: ${Kind} ${Node} ${Check} "${From}" → "${To}"`);
+    if (Kind !== 'node.failed') return;
+    const history = this.hosts.flatMap(({ histories }) => histories).find(({ name }) => name === Node);
+    const text = history === undefined ? '' : falseFailure(history, event);
+    this.violations.check(text === '', 'no false failure', () => text);
   }
 
   #onEnd(host: SystemHost, error: Error | null): void {

@@ -1,6 +1,7 @@
 /** What must be true of the whole system within a bounded time after the last fault. */
 import type { CatalogRows } from '../../../proto/rpc.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import { missedFailure } from '../checkers/liveness.ts';
 import type { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
 
@@ -39,7 +40,9 @@ export async function stateDifference(system: WholeSystem): Promise<string> {
     }
   }
   for (const history of hosts.flatMap((host) => host.histories)) {
-    const difference = history.compare(referenceLog.events, clock.nowMs());
+    const difference =
+      history.compare(referenceLog.events, clock.nowMs()) ||
+      missedFailure(history, referenceLog.events, clock.nowMs());
     if (difference !== '') return difference;
   }
   return '';

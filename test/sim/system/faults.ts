@@ -1,10 +1,8 @@
-/**
- * Random faults of hosts and servers in the simulation of the whole system. The network has no faults here: the other simulations
- * cover packet loss and partitions.
- */
+/** Random faults in the simulation of the whole system: those of hosts and servers, mixed with those of `lasting-faults.ts`. */
 import type { SeededRandom } from '../machine/random.ts';
 import type { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
+import { type LastingFaultKind, LastingFaults, lastingShares } from './lasting-faults.ts';
 
 /** Relative frequency of each kind. */
 const shares = {
@@ -20,6 +18,7 @@ const shares = {
   loseQuorum: 1,
   program: 3,
   reload: 1,
+  ...lastingShares,
 } as const;
 export type SystemFaultKind = keyof typeof shares;
 export const systemFaultKinds = Object.keys(shares) as readonly SystemFaultKind[];
@@ -27,6 +26,13 @@ export const systemFaultKinds = Object.keys(shares) as readonly SystemFaultKind[
 export function isSystemFaultKind(text: string): text is SystemFaultKind {
   return Object.hasOwn(shares, text);
 }
+
+function isLasting(kind: SystemFaultKind): kind is LastingFaultKind {
+  return Object.hasOwn(lastingShares, kind);
+}
+
+/** The faults of processes and hosts, with a working network. */
+export const hostFaultKinds = systemFaultKinds.filter((kind) => !isLasting(kind));
 
 /** After this time, a check result is in the journal on disk. */
 const journaledMs = 1_000;
@@ -40,27 +46,63 @@ export class SystemFaults {
   readonly #kinds: readonly SystemFaultKind[];
   /** Functions that end the current faults. */
   readonly #endings = new Set<() => void>();
+  /** The hosts that lasting faults have affected since the last `heal`; null without such a fault. */
+  #affected: SystemHost[] | null = null;
 
   /** `kinds`: injects only these kinds, so that the run of a seed stays the same when new kinds are added. Default: all. */
   constructor(system: WholeSystem, kinds?: readonly SystemFaultKind[]) {
     this.#system = system;
     this.#random = system.random.fork('faults');
-    const all = kinds ?? systemFaultKinds;
-    this.#kinds = all.flatMap((kind) =>
-      Array.from({ length: kinds === undefined ? shares[kind] : Math.max(1, shares[kind]) }, () => kind),
-    );
+    const all = kinds ?? hostFaultKinds;
+    this.#kinds = all.flatMap((kind) => Array.from({ length: shares[kind] }, () => kind));
+  }
+
+  get hasLasting(): boolean {
+    return this.#affected !== null;
   }
 
   /** Injects a random fault, or none if that kind is not possible now. */
   inject(): void {
     const kind = this.#random.pick(this.#kinds);
-    const text = this[kind]();
+    const text = isLasting(kind) ? this.#startLasting(kind) : this[kind]();
     if (text !== null) this.#system.note(text);
   }
 
-  /** Ends temporary faults at once. Stopped and killed hosts stay down. */
-  heal(): void {
+  /** Ends temporary faults at once. Stopped and killed hosts stay down. Returns the hosts that lasting faults have affected. */
+  heal(): SystemHost[] {
     for (const end of this.#endings) end();
+    const affected = this.#affected ?? [];
+    this.#affected = null;
+    return affected;
+  }
+
+  /** Kills the leader, or makes one of these hosts the leader: just after a repair, their member lists are wrong. */
+  changeLeader(candidates: readonly SystemHost[]): void {
+    const { leader } = this.#system;
+    if (leader === undefined) return;
+    if (this.#random.chance(0.3) && this.#canEnd(leader) && this.#isSpare(leader))
+      this.#system.note(this.#restart(leader));
+    else this.#system.note(this.transferLeadership(candidates) ?? `${leader.name} stays the leader`);
+  }
+
+  /** Gives the servers something to record and to deliver. */
+  failProgram(): void {
+    const host = this.#pick((each) => this.#canEnd(each));
+    const program = host?.programs.find(({ isUp }) => isUp);
+    if (host === null || program === undefined) return;
+    program.isUp = false;
+    this.#system.note(`${program.name} on ${host.name} fails`);
+  }
+
+  #startLasting(kind: LastingFaultKind): string {
+    const { text, hosts, repair } = new LastingFaults(this.#system, this.#random)[kind]();
+    this.#affected = [...(this.#affected ?? []), ...hosts];
+    // Most of them last until `heal`.
+    this.#later(1_000, this.#random.pick([30_000, 1_000_000, 1_000_000]), () => {
+      repair();
+      this.#system.note(`repaired: ${text}`);
+    });
+    return text;
   }
 
   stopHost(): string | null {
@@ -84,7 +126,10 @@ export class SystemFaults {
 
   restartServer(): string | null {
     const server = this.#pickServer();
-    if (server === null) return null;
+    return server === null ? null : this.#restart(server);
+  }
+
+  #restart(server: SystemHost): string {
     const text = this.#random.chance(0.5) ? this.#end(server) : `${server.name} stops`;
     if (server.up) server.stop();
     this.#later(500, 15_000, () => {
@@ -96,13 +141,13 @@ export class SystemFaults {
     return text;
   }
 
-  transferLeadership(): string | null {
+  transferLeadership(candidates: readonly SystemHost[] = this.#system.hosts): string | null {
     const { leader } = this.#system;
-    const next = this.#pick(({ isServer, up, api }) => isServer && up && api !== null);
+    const next = this.#pick(
+      (each) => each.isServer && each.up && each.api !== null && candidates.includes(each),
+    );
     if (leader === undefined || next === null || next === leader) return null;
-    const { rpc } = leader.api!;
-    // It may be rejected, for example during another transfer.
-    rpc.call('leader.transfer', { to: next.api!.facts.nodeId }).catch(() => {});
+    this.#system.transferLeadership(next);
     return `${leader.name} transfers leadership to ${next.name}`;
   }
 
@@ -224,7 +269,11 @@ export class SystemFaults {
   /** Whether the host runs and its latest check results are on disk. */
   #canEnd({ host, up, api, history }: SystemHost): boolean {
     return (
-      up && host.running && api !== null && this.#system.clock.nowMs() - history.changedMs >= journaledMs
+      up &&
+      host.running &&
+      !host.disk.isFull &&
+      api !== null &&
+      this.#system.clock.nowMs() - history.changedMs >= journaledMs
     );
   }
 }

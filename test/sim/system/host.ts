@@ -36,11 +36,13 @@ export interface SystemHostPorts {
   readonly config: AgentConfig;
   readonly logger: AgentLogger;
   readonly receivers: SimReceivers;
-  /** The agent ended by itself. */
+  /** The agent ended by itself, and not because of a full disk. */
   onEnd(host: SystemHost, error: Error | null): void;
 }
 
 const folderPath = 'data';
+/** `RestartSec` of the systemd unit. */
+const restartMs = 2_000;
 const checkInterval = '5s';
 
 export class SystemHost {
@@ -96,8 +98,13 @@ export class SystemHost {
     this.#stopping = false;
     this.#api = null;
     this.#agent = null;
-    this.history.returned(this.#ports.clock.nowMs());
-    void this.#run(process);
+    // With a full disk it may not get far enough to return.
+    if (!this.host.disk.isFull) this.history.returned(this.#ports.clock.nowMs());
+    void this.#run(process)
+      .catch((error: Error) => error)
+      .then((failure) => {
+        if (!process.stopped) this.#exit(failure);
+      });
   }
 
   /** SIGTERM: the agent leaves and ends. */
@@ -142,8 +149,28 @@ export class SystemHost {
     await this.#agent?.reload();
   }
 
-  async #run(process: VirtualProcess): Promise<void> {
-    const { host, random, onEnd } = this.#ports;
+  /** The agent ends by itself. */
+  #fail(): void {
+    if (!this.#stopping) this.history.left('failed', this.#ports.clock.nowMs());
+    this.#stopping = true;
+  }
+
+  #exit(failure: Error | null): void {
+    const { host, clock, onEnd } = this.#ports;
+    if (!/ENOSPC|disk is full|no space/i.test(`${failure} ${failure?.cause}`)) {
+      onEnd(this, failure);
+      return;
+    }
+    const { starts } = host;
+    this.#fail();
+    host.kill();
+    clock.after(restartMs, () => {
+      if (host.starts === starts) this.start();
+    });
+  }
+
+  async #run(process: VirtualProcess): Promise<Error | null> {
+    const { host, random } = this.#ports;
     const own = random.fork(`process ${host.starts}`);
     const disk = host.disk.ofProcess();
     const folder = await DataFolder.open(folderPath, { disk, random: own, clock: process });
@@ -153,7 +180,7 @@ export class SystemHost {
       await folder.takeNewId();
       failure = await this.#runAgent(process, { disk, folder, random: own });
     }
-    if (!process.stopped) onEnd(this, failure);
+    return failure;
   }
 
   /** Resolves when the agent has ended, with the error. */
@@ -176,7 +203,7 @@ export class SystemHost {
         folder,
         logger: this.#ports.logger,
         startServer: this.isServer
-          ? (context) => startServer(context, async ({ name }) => this.#ports.receivers.make(name, process))
+          ? (context) => startServer(context, this.#ports.receivers.of(this, process))
           : null,
         keys: [],
         readConfig: async () => this.#config(),
@@ -185,7 +212,9 @@ export class SystemHost {
       });
       if (process.stopped) return null;
       this.#agent = agent;
+      if (this.up) this.history.returned(process.nowMs());
       const failure = await ended;
+      if (!isExpected(failure, 'NODE_ID_IN_USE')) this.#fail();
       this.#api = null;
       this.#agent = null;
       await agent.stop();

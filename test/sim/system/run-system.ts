@@ -12,7 +12,7 @@ export interface SystemRunOptions {
   readonly seed: number | string;
   /** Number of servers. Default: 3 to 5, depending on the seed. */
   readonly nodes?: number;
-  /** Number of other hosts. Default: 10 to 50, depending on the seed; mostly up to 20, which is faster. */
+  /** Number of other hosts. Default: 3 to 50, depending on the seed; mostly up to 10, which is faster. */
   readonly agents?: number;
   /** Virtual minutes. */
   readonly minutes: number;
@@ -37,6 +37,10 @@ export interface SystemRunResult {
   };
 }
 
+/** How long lasting faults stay after the last fault of a round. The longest exceeds the time in which a person must be told. */
+const holdMs = [0, 10_000, 25_000, 45_000, 65_000, 130_000];
+/** After lasting faults, the next attempt to reach a failed member or a receiver may be this far away. */
+const backOffMs = 60_000;
 const pollMs = 500;
 /** After this time, the timeline shows what is missing. */
 const slowMs = 10_000;
@@ -57,8 +61,8 @@ export async function runSystemSeed(options: SystemRunOptions): Promise<SystemRu
 }
 
 function agentCount(random: SeededRandom): number {
-  const few = random.int(10, 21);
-  return random.chance(0.05) ? random.int(21, 51) : few;
+  const few = random.int(3, 11);
+  return random.chance(0.04) ? random.int(11, 51) : few;
 }
 
 /** The command that repeats a run. */
@@ -90,8 +94,7 @@ class SystemRun {
     this.#system.start();
     await this.#converge();
     while (violations.none && clock.nowMs() < this.#durationMs) {
-      await this.#disturb();
-      await this.#converge();
+      await this.#round();
       this.#rounds += 1;
     }
     return {
@@ -109,19 +112,34 @@ class SystemRun {
     };
   }
 
-  async #disturb(): Promise<void> {
+  async #round(): Promise<void> {
     const { clock, violations } = this.#system;
     for (let left = this.#random.int(1, 7); left > 0 && violations.none; left--) {
       this.#faults.inject();
       await clock.settleFor(this.#random.between(0, this.#random.pick([500, 8_000])));
     }
+    const { hasLasting } = this.#faults;
+    if (hasLasting) await this.#holdAndRepair();
     this.#faults.heal();
+    await this.#converge(hasLasting ? backOffMs : 0);
   }
 
-  async #converge(): Promise<void> {
+  async #holdAndRepair(): Promise<void> {
+    const { clock } = this.#system;
+    const random = this.#random;
+    this.#faults.failProgram();
+    await clock.settleFor(random.pick(holdMs) + random.between(0, 10_000));
+    const affected = this.#faults.heal();
+    if (random.chance(0.4)) return;
+    await clock.settleFor(random.between(0, random.pick([3_000, 3_000, 25_000])));
+    this.#faults.changeLeader(affected);
+    await clock.settleFor(random.between(1_000, 5_000));
+  }
+
+  async #converge(extraMs = 0): Promise<void> {
     const { clock, violations } = this.#system;
     // A member that has missed a broadcast learns it with the next push/pull. Above 32 members, its interval is twice as long.
-    const convergeMsMax = this.#system.hosts.length > 32 ? 60_000 : 30_000;
+    const convergeMsMax = (this.#system.hosts.length > 32 ? 60_000 : 30_000) + extraMs;
     const fromMs = clock.nowMs();
     let missing = '';
     let shown = '';
@@ -133,7 +151,7 @@ class SystemRun {
       this.#system.note(`  not converged yet: ${missing}`);
     } while (missing !== '' && violations.none && clock.nowMs() - fromMs < convergeMsMax);
     violations.check(
-      missing === '',
+      missing === '' || !violations.none,
       'convergence',
       () => `${convergeMsMax / 1_000} s after the last fault: ${missing}`,
     );

@@ -37,4 +37,9 @@ test('seed 4: a host that stopped while a server was down is alive in the catalo
 
 /** Regression: a new leader compared the checks of the host with rows that it removed afterwards. */
 test('seed 34: the checks of a host that started without a leader are in the catalog after the election', () =>
-  expectConvergence({ seed: 34, minutes: 0.35, faults: ['loseQuorum', 'stopHost', 'startHost'] }));
+  expectConvergence({
+    seed: 34,
+    minutes: 0.35,
+    agents: 14,
+    faults: ['loseQuorum', 'stopHost', 'startHost'],
+  }));
