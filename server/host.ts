@@ -8,6 +8,7 @@ export interface ServerLinks {
   setAddress(id: ServerId, address: Endpoint): void;
   forget(id: ServerId): void;
   send(to: ServerId, messages: readonly RaftMessage[]): void;
+  isConnected(to: ServerId): boolean;
   rpc(to: ServerId): Rpc;
 }
 

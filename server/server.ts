@@ -290,6 +290,7 @@ export class Server {
         random,
         logger,
         send: (to, messages) => peerConnections.send(to, messages),
+        isDisconnected: (id) => !peerConnections.isConnected(id),
         rpc,
         defer,
         onHalt: (error) => this.#halt(error),

@@ -42,6 +42,8 @@ export interface ConsensusPorts {
   readonly random: Random;
   readonly logger: Logger;
   send(to: ServerId, messages: readonly RaftMessage[]): void;
+  /** See `RaftNodePorts`. */
+  isDisconnected?(server: ServerId): boolean;
   rpc(server: ServerId): Rpc;
   defer(run: () => void): void;
   onHalt(error: Error): void;
@@ -53,6 +55,8 @@ export interface ConsensusPorts {
 const applyBytesMax = 512 * 1024;
 /** See `RaftOptions.noVoteTicks`. */
 const noVoteTicks = 10;
+/** Short, because the election after a crash of the leader waits for its end. Each heartbeat renews it. */
+const leaseTicks = 2;
 
 export class Consensus {
   readonly identity: ClusterIdentity;
@@ -107,7 +111,7 @@ export class Consensus {
       membership: storage.membership?.membership ?? origin,
       membershipIndex: storage.membership?.index ?? 0,
       origin,
-      config: { applyBytesMax, ...limits.raft },
+      config: { applyBytesMax, leaseTicks, ...limits.raft },
       mayVote: storage.damage === null,
       noVoteTicks: storage.hardState.term === 0 ? 0 : noVoteTicks,
     });

@@ -36,6 +36,8 @@ export interface RaftNodePorts {
   readonly snapshotter: Snapshotter;
   readonly indexNotifier: Pick<IndexNotifier, 'notify'>;
   send(to: ServerId, messages: readonly RaftMessage[]): void;
+  /** Whether there is no connection to this server. Default: unknown, so elections wait for their timeout. */
+  isDisconnected?(server: ServerId): boolean;
   /** Runs the function at the end of this turn of the event loop. */
   defer(run: () => void): void;
   /** Called once when this server cannot continue: its disk failed, or a command needs a newer version. */
@@ -97,6 +99,8 @@ export class RaftNode {
       this.#input((raft) => {
         if (isLate) raft.expireLease();
         raft.tick();
+        const { leader } = this.#softState;
+        if (leader !== null && ports.isDisconnected?.(leader)) raft.leaderDisconnected();
       });
     });
   }

@@ -51,3 +51,11 @@ export function completeConfig(given: Partial<RaftConfig> = {}): RaftConfig {
   assert(config.inflightMax >= 1, 'inflightMax is at least 1');
   return config;
 }
+
+/**
+ * Ticks after the last message of a leader at which a follower knows that the lease has ended: twice the lease for clocks of different
+ * speeds, and two ticks because the first may be overdue and the second follow at once.
+ */
+export function leaseEndTicks({ leaseTicks }: RaftConfig): number {
+  return 2 * leaseTicks + 2;
+}

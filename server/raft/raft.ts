@@ -18,7 +18,7 @@ import { assert } from '../../proto/assert.ts';
 import type { Random } from '../../proto/host.ts';
 import type { HardState, Membership, RaftMessage, ServerId, SnapshotMeta } from '../../proto/raft.ts';
 import { countOwnVote, startPreVote, stepCandidate } from './candidate.ts';
-import { completeConfig, type RaftConfig } from './config.ts';
+import { completeConfig, leaseEndTicks, type RaftConfig } from './config.ts';
 import { respondToVote, stepFollower } from './follower.ts';
 import { advanceCommit, flushLeader, readIndex, stepLeader, tickLeader } from './leader.ts';
 import { startTransfer, type TransferResult } from './leadership-transfer.ts';
@@ -32,6 +32,9 @@ export type { RaftConfig } from './config.ts';
 export type { TransferResult } from './leadership-transfer.ts';
 export type { MembershipTarget } from './membership.ts';
 export type { ChangeResult, ProposeResult } from './propose.ts';
+
+/** An early pre-vote is repeated once: the lease may end a tick later on a server that cannot win itself. */
+const preVoteRetryTicks = 2;
 
 export interface RaftOptions {
   readonly id: ServerId;
@@ -97,6 +100,18 @@ export class Raft {
     if (state.electionElapsed < state.electionTimeout) return;
     state.setLeader(null);
     if (state.canCampaign) startPreVote(state);
+  }
+
+  /**
+   * Called after each tick while there is no connection to the leader. That does not prove that the leader has stopped, so the election
+   * starts only when its lease has ended. Servers that still have a leader ignore the pre-vote.
+   */
+  leaderDisconnected(): void {
+    const state = this.#state;
+    if (state.role !== 'follower' || state.leader === null || !state.canCampaign) return;
+    if (state.electionElapsed < leaseEndTicks(state.config)) return;
+    startPreVote(state);
+    if (this.#state.role === 'preCandidate') state.electionTimeout = preVoteRetryTicks;
   }
 
   /** Handles a message of a peer. Late and misdirected messages have no effect. */

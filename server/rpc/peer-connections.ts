@@ -58,6 +58,10 @@ export class PeerConnections {
     return rpcVia(peer);
   }
 
+  isConnected(to: ServerId): boolean {
+    return this.#peers.get(to)?.connected === true;
+  }
+
   /** Servers with a usable connection. */
   connected(): readonly ServerId[] {
     return [...this.#peers].filter(([, peer]) => peer.connected).map(([id]) => id);

@@ -185,6 +185,13 @@ export const coreMutants: readonly Mutant[] = [
     to: 'round: this.round });',
   },
   {
+    name: 'lease-outlasts-election',
+    bug: 'a read lease is still valid when followers without a connection elect a new leader',
+    file: 'server/raft/read-index.ts',
+    from: 'this.#leaseTicks = limits.leaseTicks;',
+    to: 'this.#leaseTicks = 8;',
+  },
+  {
     name: 'endless-lease',
     bug: 'a read lease never expires',
     file: 'server/raft/read-index.ts',

@@ -226,6 +226,7 @@ export class TestServer {
       peerConnections: {
         setAddress: (id, address) => void this.dialedHosts.set(id, address.host),
         forget() {},
+        isConnected: () => true,
         send: (to, messages) => this.#send(host.identity(), process, to, messages),
         rpc: (to) => this.#rpc(host, process, to),
       },

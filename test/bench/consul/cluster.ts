@@ -37,6 +37,15 @@ export class Cluster {
     this.#firstPort = firstPort;
   }
 
+  get servers(): readonly Agent[] {
+    return this.#agents.slice(0, servers);
+  }
+
+  /** Starts an agent again that has ended. */
+  restart(agent: Agent): void {
+    this.#agents[this.#agents.indexOf(agent)] = { ...agent, program: agent.program.startAgain() };
+  }
+
   get clients(): readonly Agent[] {
     return this.#agents.slice(servers);
   }
@@ -82,7 +91,7 @@ export class Cluster {
       retry_interval: '1s',
       log_level: 'error',
       limits: { http_max_conns_per_client: 15_000 },
-      ...(isConsul && { disable_update_check: true }),
+      ...(isConsul && { disable_update_check: true, performance: { raft_multiplier: 1 } }),
     };
     await writeFile(file, JSON.stringify(config));
     const program = isConsul

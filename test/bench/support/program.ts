@@ -12,9 +12,12 @@ process.once('exit', () => {
 export class Program {
   readonly #child: ChildProcess;
   #failure: Error | null = null;
+  /** Starts another process with the same arguments. */
+  readonly startAgain: () => Program;
 
   constructor(command: string, args: readonly string[]) {
     this.#child = spawn(command, args, { stdio: ['ignore', 'ignore', 'inherit'] });
+    this.startAgain = () => new Program(command, args);
     running.add(this.#child);
     this.#child.once('exit', () => running.delete(this.#child));
     this.#child.on('error', (error) => {

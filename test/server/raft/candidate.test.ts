@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { follower, message, ofType, type SingleStart } from './harness.ts';
+import { Cluster, follower, message, ofType, type SingleStart } from './harness.ts';
 
 function preCandidate(start: SingleStart = {}) {
   const server = follower({ log: [1, 2], ...start });
@@ -151,4 +151,19 @@ test('in a joint phase a candidate needs a majority of both voter sets (4.3)', (
   expect(server.status.role).toBe('preCandidate');
   server.step(message('voteResponse', { from: 'e', term: 3, pre: true }));
   expect(server.status.role).toBe('candidate');
+});
+
+test('without a connection to the leader, the pre-vote starts when its lease has ended and not before', () => {
+  const cluster = new Cluster(['a', 'b', 'c'], { config: { leaseTicks: 2 } });
+  cluster.electById('a');
+  const server = cluster.get('b');
+  const roleAfter = (ticks: number) => {
+    server.tick(ticks);
+    server.core.leaderDisconnected();
+    return server.status.role;
+  };
+  expect([roleAfter(5), roleAfter(1)]).toEqual(['follower', 'preCandidate']);
+  // The other follower still has its leader.
+  cluster.settle();
+  expect(cluster.leader.id).toBe('a');
 });

@@ -199,6 +199,8 @@ export class SimServer implements FakeMember {
     const client: RpcClient = { host, site: host.site, process, peer: identity };
     const addresses = new Map<ServerId, Endpoint>();
     const rpcs = new Map<ServerId, PeerRpc>();
+    // Leases must hold whatever the connections say, so most processes take every silence for a lost connection.
+    const reportsDisconnects = random.fork('disconnects').chance(0.7);
     let close = () => {};
     const send = (to: ServerId, given: readonly RaftMessage[]) => {
       const address = addresses.get(to);
@@ -215,6 +217,7 @@ export class SimServer implements FakeMember {
     };
     return {
       peerConnections: {
+        isConnected: () => !reportsDisconnects,
         setAddress: (id, address) => void addresses.set(id, address),
         forget: (id) => void addresses.delete(id),
         send,
