@@ -1,8 +1,9 @@
-/** The gossip keyring on disk, as in Serf: a JSON list of base64 keys, the primary key first, with mode 0600. */
+/** The gossip keyring on disk, with mode 0600: base64 keys, the primary key first, and a checksum. Serf's plain JSON list is read too. */
 import { dirname } from 'node:path';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Disk } from '../../proto/host.ts';
 import { writeJsonAtomically } from '../../proto/store/atomic-file.ts';
+import { verifiedContent, withChecksum } from '../../proto/store/json-checksum.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { Keyring, keyFromBase64, keyToBase64 } from '../gossip/keyring.ts';
 
@@ -23,7 +24,9 @@ export async function loadKeyring(
 
 export async function saveKeyring(disk: Disk, path: string, keyring: Keyring): Promise<void> {
   await disk.makeFolder(dirname(path));
-  await writeJsonAtomically(disk, path, keyring.keys.map(keyToBase64), { mode: 0o600 });
+  await writeJsonAtomically(disk, path, withChecksum({ keys: keyring.keys.map(keyToBase64) }), {
+    mode: 0o600,
+  });
 }
 
 function ringOf(keys: readonly string[]): Keyring {
@@ -31,10 +34,11 @@ function ringOf(keys: readonly string[]): Keyring {
 }
 
 function parseRing(path: string, bytes: Uint8Array): readonly string[] {
-  const keys = tryParseJson(bytes);
+  const parsed = tryParseJson(bytes);
+  const keys = verifiedContent(parsed)?.keys ?? parsed;
   if (Array.isArray(keys) && keys.length > 0 && keys.every((key) => typeof key === 'string')) return keys;
   throw new ExpectedError(
     'BAD_REQUEST',
-    `the gossip keyring ${path} is not a JSON list of keys: repair it, or delete it to use the configured key`,
+    `the gossip keyring ${path} is damaged: replace it with a JSON list of keys, or delete it to use the configured key`,
   );
 }

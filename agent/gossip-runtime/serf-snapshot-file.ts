@@ -2,6 +2,7 @@
  * Serf's snapshot file with the known members, which the next start joins. A disk error is logged, and gossip continues.
  */
 import { dirname } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk, Timer } from '../../proto/host.ts';
 import { writeFileAtomically } from '../../proto/store/atomic-file.ts';
@@ -47,7 +48,14 @@ export class SerfSnapshotFile {
     const { disk, path } = options;
     await disk.makeFolder(dirname(path));
     const bytes = (await disk.readFile(path)) ?? new Uint8Array(0);
-    const content = readSnapshot(Buffer.from(bytes).toString('utf8'));
+    const text = Buffer.from(bytes).toString('utf8');
+    const isDamaged = text.startsWith('#') && text !== withChecksumLine(text.slice(text.indexOf('\n') + 1));
+    if (isDamaged) options.onError(`the gossip snapshot ${path} is damaged: using only its addresses`);
+    // A wrong address only fails to answer, but a wrong Lamport time would hide events.
+    const content = {
+      ...readSnapshot(text),
+      ...(isDamaged && { clocks: { member: 0, event: 0, query: 0 } }),
+    };
     return { file: new SerfSnapshotFile(options, content), content };
   }
 
@@ -91,9 +99,16 @@ export class SerfSnapshotFile {
     this.#writing = this.#writing
       .then(() => {
         this.#isQueued = false;
-        const text = this.#left ? leaveLine : writeSnapshot({ alive: this.#alive, clocks: clocks() });
+        const text = this.#left
+          ? leaveLine
+          : withChecksumLine(writeSnapshot({ alive: this.#alive, clocks: clocks() }));
         return writeFileAtomically(disk, path, Buffer.from(text), { mode: 0o600 });
       })
       .catch((error: unknown) => onError(`cannot write the gossip snapshot ${path}: ${messageOf(error)}`));
   }
+}
+
+/** The line is a comment in Serf's format. */
+function withChecksumLine(text: string): string {
+  return `# crc32 ${crc32(text)}\n${text}`;
 }

@@ -7,6 +7,10 @@ import type { LocalCheck } from './types.ts';
 /** The output of each check when it passes. With `afterMs` it passes by itself, this long after the last report. */
 const recoveries = {
   config: { output: 'The configuration files are valid.', afterMs: null },
+  data: {
+    output: 'No further data was lost for an hour. Earlier losses were not restored.',
+    afterMs: 60 * 60_000,
+  },
   disk: { output: 'The agent can write to data_dir.', afterMs: null },
   stalled: { output: 'The agent runs again.', afterMs: 60_000 },
   // An agent that cannot start because of its name may be restarted only every few minutes.

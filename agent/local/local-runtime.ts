@@ -1,5 +1,6 @@
 /** Opens the local services and checks with everything that is saved about them, and saves them at intervals. */
 
+import { basename } from 'node:path';
 import { CheckRunner } from '../../checks/runner.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
@@ -11,6 +12,7 @@ import { every } from '../../proto/tasks.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { DefinitionChange } from '../config/reload/config-diff.ts';
+import type { RefusedRecord } from '../sync/batch-sender.ts';
 import { Journal } from '../sync/journal.ts';
 import { LocalServices, type LocalServicesPorts, type LocalSettings } from './local-services.ts';
 import { LocalState, type PersistedRows } from './local-state.ts';
@@ -21,6 +23,17 @@ import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
 
 /** A crash loses the counters of checks since the last save. Status changes are in the journal. */
 const saveMs = 15_000;
+/** Limits for the refused records that are kept: the newest ones, and the first characters of each. */
+const refusedRecordsMax = 16;
+const refusedLengthMax = 8_192;
+
+/** What an operator must do after the loss of a file. */
+const adviceByFile: Readonly<Record<string, string>> = {
+  'registrations.state.json':
+    ' Services and checks that were registered over the HTTP API are no longer monitored: register them again.',
+  'maintenance.state.json': ' Maintenance mode has ended: enable it again if it is needed.',
+  'acl-tokens.state.json': ' Tokens that were set over the HTTP API are lost: set them again.',
+};
 
 export interface LocalRuntimePorts {
   readonly config: AgentConfig;
@@ -52,6 +65,8 @@ export class LocalRuntime {
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
   readonly #states: StoredValue<readonly SavedCheck[]>;
+  readonly #refused: StoredValue<readonly unknown[]>;
+  readonly #logger: Logger;
   readonly #stopping = new AbortController();
   #keepsResults = true;
 
@@ -61,6 +76,8 @@ export class LocalRuntime {
     this.journal = journal;
     this.#clock = clock;
     this.#rows = rows;
+    this.#logger = logger;
+    this.#refused = store.value('refused-records', { mode: 0o600 });
     this.#states = store.value<readonly SavedCheck[]>('checks');
     this.state = new LocalState(
       { wallMs: () => clock.wallMs(), record: (draft) => this.record(draft) },
@@ -131,6 +148,24 @@ export class LocalRuntime {
     this.journal.append(draft);
   }
 
+  /** Keeps journal records that the servers refused, and tells the operator. */
+  setAside(refused: readonly RefusedRecord[]): void {
+    const added = refused.map(({ record, reason }) => ({
+      reason,
+      record: JSON.stringify(record).slice(0, refusedLengthMax),
+    }));
+    this.#refused.write([...(this.#refused.read() ?? []), ...added].slice(-refusedRecordsMax));
+    const where = 'see local/refused-records.state.json in data_dir';
+    this.#logger.error(
+      `the servers refused ${refused.length} journal record(s): ${refused[0]?.reason}; ${where}`,
+    );
+    this.services.agentChecks.report(
+      'data',
+      `The servers refused changes of this agent: ${where}.`,
+      'warning',
+    );
+  }
+
   /**
    * Call this before the agent gets a new node id. Drops the saved results, because some belong to the host that the data directory
    * was copied from. Keeps definitions, and the journal records of this process.
@@ -142,6 +177,10 @@ export class LocalRuntime {
 
   start(settings: LocalSettings): void {
     this.services.start(settings);
+    const losses = this.store.corruptFiles.map(
+      ({ file }) => `${file} was damaged and is not used.${adviceByFile[basename(file)] ?? ''}`,
+    );
+    if (losses.length > 0) this.services.agentChecks.report('data', losses.join('\n'), 'warning');
     void every({ clock: this.#clock, signal: this.#stopping.signal, intervalMs: saveMs }, () => this.#save());
   }
 

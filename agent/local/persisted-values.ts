@@ -8,6 +8,7 @@ import type { ExpectedError } from '../../proto/errors.ts';
 import type { Clock, Disk, Timer } from '../../proto/host.ts';
 import { readJson, writeJsonAtomically } from '../../proto/store/atomic-file.ts';
 import { readError, writeError } from '../../proto/store/disk-errors.ts';
+import { verifiedContent, withChecksum, wrongChecksumText } from '../../proto/store/json-checksum.ts';
 import type { StoredValue } from './registrations.ts';
 
 export interface PersistedValuesOptions {
@@ -28,7 +29,7 @@ interface Entry {
   writing: Promise<void> | null;
 }
 
-/** A file without valid JSON. It was renamed to `.damaged`. */
+/** A file with invalid JSON or a wrong checksum. It was renamed to `.damaged`. */
 export interface CorruptFile {
   readonly file: string;
   readonly reason: string;
@@ -121,7 +122,9 @@ export class PersistedValues {
   #write(key: string, entry: Entry): Promise<void> {
     entry.isDue = false;
     const path = `${this.#folder}/${key}${suffix}`;
-    entry.writing = writeJsonAtomically(this.#disk, path, entry.value, { mode: entry.mode })
+    entry.writing = writeJsonAtomically(this.#disk, path, withChecksum({ value: entry.value }), {
+      mode: entry.mode,
+    })
       .then(
         () => {
           this.#failing = false;
@@ -159,7 +162,9 @@ export class PersistedValues {
       if (!name.endsWith(suffix)) continue;
       const key = name.slice(0, -suffix.length);
       try {
-        this.#found.set(key, await readJson(this.#disk, path));
+        const content = verifiedContent(await readJson(this.#disk, path));
+        if (content === undefined) throw new SyntaxError(wrongChecksumText);
+        this.#found.set(key, content.value);
       } catch (error) {
         if (!(error instanceof SyntaxError)) throw error;
         this.corruptFiles.push({ file: path, reason: error.message });

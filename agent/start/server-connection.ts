@@ -56,6 +56,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
     identity,
     journal: local.journal,
     state: local.state,
+    setAside: (refused) => local.setAside(refused),
     clusterSize: () => gossip.members().length,
     onConnected: (listener) => pool?.onConnected(listener) ?? (() => {}),
   });

@@ -19,6 +19,7 @@ import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts
 import { revisionBefore } from '../../proto/schema/journal-revision.ts';
 import { hashRows } from '../../proto/schema/rows-digest.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
+import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
 import type { Journal } from './journal.ts';
 
 /** Records in a batch; about a megabyte when all outputs are at their limit. */
@@ -43,6 +44,8 @@ export interface AntiEntropyPorts {
   readonly state: { ownServices(): readonly OwnService[]; ownChecks(): readonly OwnCheck[] };
   readonly logger: Logger;
   readonly identity: AgentIdentity;
+  /** Gets the records that the servers refused, which are removed from the journal. */
+  setAside?(refused: readonly RefusedRecord[]): void;
   /** Members in gossip; a larger cluster compares less often. */
   clusterSize(): number;
   /** Calls back after each connection to a server. Returns the function that ends the subscription. */
@@ -59,6 +62,7 @@ export interface SyncStatus {
 
 export class AntiEntropy {
   readonly #ports: AntiEntropyPorts;
+  readonly #sender: BatchSender;
   #unsubscribe: Array<() => void> = [];
   #compareTimer: Timer | undefined;
   #retryTimer: Timer | undefined;
@@ -73,6 +77,7 @@ export class AntiEntropy {
 
   constructor(ports: AntiEntropyPorts) {
     this.#ports = ports;
+    this.#sender = new BatchSender(ports);
   }
 
   start(): void {
@@ -169,13 +174,13 @@ export class AntiEntropy {
   }
 
   async #deliver(records: readonly JournalRecord[]): Promise<void> {
-    const { rpc, journal, identity, logger } = this.#ports;
-    const { revision } = await rpc.call('journal.deliver', {
-      identity,
-      journalId: journal.id,
-      records: records.map((record) => ({ ...record, ageMs: journal.ageMs(record) })),
-    });
+    const { journal, logger } = this.#ports;
+    const { revision, refused } = await this.#sender.send(records);
     if (this.#stopped) return;
+    if (refused.length > 0) {
+      this.#ports.setAside?.(refused);
+      this.#compareDue = true;
+    }
     const before = revisionBefore(records[0]!);
     if (revision > before) {
       // This may be more than was sent, or than was ever written; see `Journal.acknowledge`.
@@ -213,7 +218,8 @@ export class AntiEntropy {
         this.#verifyLater();
       }
     } catch (error) {
-      this.#compareDue = true;
+      // The same rows would be refused again, and new records would wait for each retry.
+      this.#compareDue = !isInvalid(error);
       throw error;
     }
   }
@@ -250,8 +256,8 @@ export class AntiEntropy {
     if (this.#stopped) return;
     const { clock, random, logger } = this.#ports;
     const retryMs = Math.min(retryMsMax, retryMsMin * 2 ** this.#failures) * (0.5 + random.unit() / 2);
-    // A name conflict or a missing right needs an operator. Other errors often end by themselves.
-    const isRefused = error.code === 'NAME_TAKEN' || error.status === 403;
+    // A name conflict, a missing right or an invalid row needs an operator. Other errors often end by themselves.
+    const isRefused = error.code === 'NAME_TAKEN' || error.status === 403 || isInvalid(error);
     if (isRefused && this.#lastFailure !== error.message) {
       const key = error.status === 403 ? ' (the token is acl.tokens.agent)' : '';
       logger.warn(`the servers reject the services and checks of this agent: ${error.message}${key}`);

@@ -46,6 +46,14 @@ export const builtInChecks = {
     type: 'config',
     writers: ['agent'],
   },
+  data: {
+    id: '_agent_data',
+    name: 'Agent data',
+    notes:
+      'Warning for an hour after the agent found a damaged file in data_dir, or the servers refused one of its changes.',
+    type: '',
+    writers: ['agent'],
+  },
   disk: {
     id: '_agent_disk',
     name: 'Agent disk',

@@ -14,6 +14,7 @@ import { isUuid, makeUuid } from '../text/uuid.ts';
 import { isRecord } from '../type-guards.ts';
 import { readJson, writeJsonAtomically } from './atomic-file.ts';
 import { diskErrorAdvice, writeError } from './disk-errors.ts';
+import { verifiedContent, withChecksum, wrongChecksumText } from './json-checksum.ts';
 
 /** Increased when older versions can no longer read the directory. */
 export const layoutFormat = 2;
@@ -167,7 +168,10 @@ async function readMeta(disk: Disk, folder: string): Promise<Meta | undefined> {
   }
   const wrong = wrongKeyOf(raw);
   if (wrong !== undefined) throw unreadableMeta(path, `${wrong} is missing or invalid`);
-  return raw as unknown as Meta;
+  // An operator who repairs the file removes the checksum.
+  const meta = 'checksum' in raw ? verifiedContent(raw) : raw;
+  if (meta === undefined) throw unreadableMeta(path, wrongChecksumText);
+  return meta as Meta;
 }
 
 function wrongKeyOf(meta: Readonly<Record<string, unknown>>) {
@@ -208,7 +212,7 @@ async function createMeta(folder: string, ports: DataFolderPorts): Promise<Meta>
 
 async function storeMeta(disk: Disk, folder: string, meta: Meta): Promise<void> {
   try {
-    await writeJsonAtomically(disk, `${folder}/meta.json`, meta);
+    await writeJsonAtomically(disk, `${folder}/meta.json`, withChecksum(meta));
   } catch (error) {
     throw writeError(`${folder}/meta.json`, error);
   }

@@ -9,7 +9,16 @@ const recordsMax = 1_000;
 
 const journal = { identity: agentIdentity, journalId: z.string().min(1).max(128) };
 const revision = z.number().int().nonnegative();
-const deliverParams = z.object({ ...journal, records: z.array(journalRecord).max(recordsMax) });
+const deliverParams = z.object({
+  ...journal,
+  records: z.array(journalRecord).max(recordsMax),
+  /**
+   * The agent's estimate of the leader's wall clock when it measured the ages of the records. If the leader's clock differs, either the
+   * estimate is wrong or the request waited in a socket and the ages are too small. The leader cannot tell which, so it applies nothing
+   * and returns the difference as `lateMs`. The agent corrects its estimate and sends new ages. Default: the ages are accepted.
+   */
+  sentAtMs: z.number().optional(),
+});
 const digestParams = z.object({ ...journal, revision, digest: z.string().max(128) });
 const compareParams = z.object({
   ...journal,
@@ -19,8 +28,8 @@ const compareParams = z.object({
 });
 
 export const journalRpc = {
-  /** Returns the last revision of this journal that the catalog contains. */
-  'journal.deliver': call(deliverParams).returns<{ revision: number }>(),
+  /** Returns the last revision of this journal that the catalog contains; 0 with `lateMs`. */
+  'journal.deliver': call(deliverParams).returns<{ revision: number; lateMs?: number }>(),
   /**
    * Compares the catalog with a digest of the agent's rows (`rows-digest.ts`) and with the journal revision.
    */

@@ -56,9 +56,9 @@ function startOf(row: NodeRow, body: JournalBody): number {
 
 /**
  * Largest difference between the agent's and the leader's clock, including the delivery, before the agent's clock counts as
- * wrong.
+ * wrong. A duration between two events can be wrong by this much.
  */
-const clockToleranceMs = 5_000;
+const clockToleranceMs = 1_000;
 
 /**
  * When the agent observed the change, in Unix milliseconds. Uses the agent's clock only when it agrees with the leader's.
@@ -66,7 +66,7 @@ const clockToleranceMs = 5_000;
  * the past.
  */
 function observedMsOf({ timeMs }: Change, { observedAtMs, ageMs }: JournalRecord): number {
-  const byLeaderMs = timeMs - (ageMs ?? Math.max(0, timeMs - observedAtMs));
+  const byLeaderMs = Math.max(0, timeMs - (ageMs ?? Math.max(0, timeMs - observedAtMs)));
   return Math.abs(observedAtMs - byLeaderMs) <= clockToleranceMs
     ? Math.min(observedAtMs, timeMs)
     : byLeaderMs;
@@ -105,7 +105,9 @@ function applyRecord(change: Change, node: string, record: JournalRecord): void 
         Life: lifeOf(change, node),
         Evidence: {
           Count: record.count,
-          Since: new Date(record.sinceMs + observedMs - record.observedAtMs).toISOString(),
+          Since: new Date(
+            Math.max(0, observedMs - Math.max(0, record.observedAtMs - record.sinceMs)),
+          ).toISOString(),
         },
         ...marks,
       });

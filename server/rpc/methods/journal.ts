@@ -1,5 +1,6 @@
 /** Journals of agents, and the comparisons of anti-entropy. */
 import { ExpectedError } from '../../../proto/errors.ts';
+import type { ParamsOf } from '../../../proto/rpc.ts';
 import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
@@ -11,14 +12,25 @@ import { requireNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
+type Delivery = ParamsOf<'journal.deliver'>;
+
+/** See `sentAtMs` of `journal.deliver`. */
+const lateMsMax = 500;
+
 export const journalMethods = defineMethods(journalRpc, {
   'journal.deliver': {
     access: requireOwnNode,
     runsOn: 'leader',
     idempotency: 'idempotent',
+    paramsForLeader: afterWait,
     handle: async (params, { context, consensus }) => {
+      const { clock } = context;
+      const receivedMs = clock.nowMs();
+      const lateMs = params.sentAtMs === undefined ? 0 : clock.wallMs() - params.sentAtMs;
+      if (Math.abs(lateMs) > lateMsMax) return { revision: 0, lateMs };
       await leaderTasksOf(context).reconcile.ensureNode(params.identity);
-      const { revision } = await consensus.raftNode.propose({ kind: 'journal', v: 1, ...params });
+      const { sentAtMs: _, ...body } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
+      const { revision } = await consensus.raftNode.propose({ kind: 'journal', v: 1, ...body });
       if (revision >= (params.records[0]?.revision ?? 0)) synced(context, params.identity);
       return { revision };
     },
@@ -57,6 +69,19 @@ export const journalMethods = defineMethods(journalRpc, {
     },
   },
 });
+
+/** The request as the agent would have sent it `waitedMs` later. */
+function afterWait(params: Delivery, waitedMs: number): Delivery {
+  if (waitedMs === 0) return params;
+  const { records, sentAtMs } = params;
+  return {
+    ...params,
+    records: records.map((record) =>
+      record.ageMs === undefined ? record : { ...record, ageMs: record.ageMs + waitedMs },
+    ),
+    ...(sentAtMs !== undefined && { sentAtMs: sentAtMs + waitedMs }),
+  };
+}
 
 /** An agent can only write its own node. Servers forward requests of agents. */
 function requireOwnNode({ identity }: { identity: AgentIdentity }, { context, caller }: MethodRequest): void {

@@ -63,7 +63,7 @@ test('a rotated key is saved', async () => {
   await one.keys('install', next);
   await one.keys('use', next);
   await one.stop();
-  expect(JSON.parse(readFileSync(keyringPath, 'utf8'))).toEqual([next, old]);
+  expect(JSON.parse(readFileSync(keyringPath, 'utf8')).keys).toEqual([next, old]);
   // The file replaces the configured key.
   const again = await start('one', { keys: [old], keyringPath });
   expect((await again.keys('list', '')).primaryKeys).toEqual({ [next]: 1 });

@@ -22,7 +22,7 @@ test('the file has mode 0600 and replaces the configured key', async () => {
   ring.use(Buffer.from(keys[1], 'base64'));
   await saveKeyring(disk, path, ring);
   expect(statSync(path).mode & 0o777).toBe(0o600);
-  expect(JSON.parse(readFileSync(path, 'utf8'))).toEqual([keys[1], keys[0]]);
+  expect(JSON.parse(readFileSync(path, 'utf8')).keys).toEqual([keys[1], keys[0]]);
   const again = await loadKeyring(disk, path, [keys[0]]);
   expect(again.keys.map(keyToBase64)).toEqual([keys[1], keys[0]]);
 });
@@ -42,3 +42,10 @@ test.each(['', '{}', '[]', '[1]', '["short"]'])(
     await expect(loadKeyring(disk, path, [keys[0]])).rejects.toMatchObject({ code: 'BAD_REQUEST' });
   },
 );
+
+test('a changed character of a key is noticed', async () => {
+  const path = join(folder, 'keyring.json');
+  await saveKeyring(disk, path, await loadKeyring(disk, path, keys));
+  writeFileSync(path, readFileSync(path, 'utf8').replace('AAEC', 'BAEC'));
+  await expect(loadKeyring(disk, path, keys)).rejects.toThrow('is damaged');
+});

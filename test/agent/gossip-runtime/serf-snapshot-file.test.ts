@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -63,7 +63,10 @@ test('only the first change is written soon, the next ones together', async () =
   const disk = new MemoryDisk();
   const options = { disk, clock, path: '/gossip/snapshot', clocks: () => clocks, onError: () => {} };
   const { file } = await SerfSnapshotFile.open(options);
-  const read = async () => Buffer.from((await disk.readFile(options.path)) ?? []).toString();
+  const read = async () =>
+    Buffer.from((await disk.readFile(options.path)) ?? [])
+      .toString()
+      .replace(/^# crc32 \d+\n/, '');
   const end = 'clock: 3\nevent-clock: 4\nquery-clock: 5\n';
   file.note(change('joined', 'web'));
   await clock.settleFor(500);
@@ -123,4 +126,11 @@ test('a disk error is reported, and the next change is written', async () => {
   disk.rename = rename;
   await file.close();
   expect(readFileSync(path(), 'utf8')).toBe('leave\n');
+});
+
+test('a changed Lamport time is reported and not used', async () => {
+  await (await open()).file.close();
+  writeFileSync(path(), readFileSync(path(), 'utf8').replace('event-clock: 4', 'event-clock: 9'));
+  expect((await open()).content.clocks.event).toBe(0);
+  expect(errors).toEqual([expect.stringContaining('is damaged')]);
 });

@@ -2,7 +2,9 @@
 import { expect, test } from 'vitest';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { LocalRuntime } from '../../../agent/local/local-runtime.ts';
+import { writeFileAtomically } from '../../../proto/store/atomic-file.ts';
 import type { DataFolder } from '../../../proto/store/data-dir.ts';
+import { withChecksum } from '../../../proto/store/json-checksum.ts';
 import { define, every10s, FakeCheckTypes } from '../../checks/fakes.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SimDisk } from '../../sim/machine/disk.ts';
@@ -141,4 +143,37 @@ test('`dropResults` deletes the results of checks, also those in the journal, an
   expect(host.row('door')).toMatchObject({ status: 'pending', output: '' });
   expect(host.row('job')).toMatchObject({ status: 'pending', output: '' });
   expect(host.row('_node_maintenance')).toMatchObject({ notes: 'kernel' });
+});
+
+test('a changed byte that leaves the registrations valid JSON causes a warning with advice', async () => {
+  const host = new Host();
+  await host.start();
+  const path = 'local/registrations.state.json';
+  const saved = JSON.stringify(
+    withChecksum({ value: { services: [], checks: [define({ id: 'api', ttl: '1h' })] } }),
+  );
+  void writeFileAtomically(host.disk, path, Buffer.from(saved.replace('"api"', '"apx"')));
+  await host.clock.settleFor(1_000);
+  host.disk.crash('all');
+  await host.start();
+  expect(host.row('apx')).toBeUndefined();
+  expect(host.row('_agent_data')).toMatchObject({
+    status: 'warning',
+    output: expect.stringContaining('register them again'),
+  });
+});
+
+test('only the newest refused records are kept', async () => {
+  const host = new Host();
+  await host.start();
+  for (let revision = 1; revision <= 40; revision++) {
+    host.runtime.setAside([
+      { record: { kind: 'check.remove', revision, observedAtMs: 0, check: 'a' }, reason: `${revision}` },
+    ]);
+  }
+  await host.clock.settleFor(3_000);
+  const { value } = JSON.parse(
+    Buffer.from(host.disk.content('local/refused-records.state.json')!).toString(),
+  );
+  expect([value.length, value.at(-1).reason]).toEqual([16, '40']);
 });

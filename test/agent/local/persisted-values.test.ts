@@ -147,7 +147,7 @@ test('a corrupt file is renamed and reported', async () => {
   const { store } = await open(disk);
   store.value<string>('value').write('something');
   await store.close();
-  disk.overwrite(`${folder}/value.state.json`, 0, Buffer.from('{'));
+  disk.overwrite(`${folder}/value.state.json`, 0, Buffer.from('['));
   const { store: again } = await open(disk);
   expect(again.corruptFiles).toMatchObject([{ file: `${folder}/value.state.json` }]);
   expect(again.value('value').read()).toBeUndefined();

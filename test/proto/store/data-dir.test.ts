@@ -195,3 +195,15 @@ test('the lock is released at the end, and when opening fails', async () => {
   await expect(open(disk, { lock })).rejects.toThrow();
   expect(held).toBe(0);
 });
+
+test('a changed digit of the node id does not make the host another node', async () => {
+  const disk = newDisk();
+  const { nodeId } = (await open(disk)).meta;
+  const file = `${path}/meta.json`;
+  disk.overwrite(
+    file,
+    Buffer.from(disk.content(file)!).indexOf(nodeId),
+    Buffer.from(nodeId[0] === '0' ? '1' : '0'),
+  );
+  await expect(open(disk)).rejects.toThrow('checksum');
+});
