@@ -43,12 +43,14 @@ export interface CatalogReaderOptions {
 
 export interface Read<Item> {
   readonly items: readonly Item[];
-  /** False if no server answered, and the items are from an earlier read. */
+  /** False if the server has no leader, or if none answered and the items are from an earlier read. */
   readonly current: boolean;
 }
 
-interface CacheEntry {
-  readonly items: readonly unknown[];
+interface CacheEntry extends Read<unknown> {
+  /** Event log of the server, and its last offset. */
+  readonly logId: string;
+  readonly offset: number;
   readonly atMs: number;
 }
 
@@ -68,7 +70,7 @@ const reuseMsPerItem = 1 / 20;
 
 export class CatalogReader {
   readonly #options: CatalogReaderOptions;
-  readonly #calls = new Map<string, Promise<readonly unknown[]>>();
+  readonly #calls = new Map<string, Promise<Read<unknown>>>();
   readonly #cache = new LRUCache<string, CacheEntry>({
     maxSize: itemsMax,
     // A larger answer replaces all others: it is the most expensive one to read again.
@@ -107,9 +109,9 @@ export class CatalogReader {
     const entry = this.#cache.get(key) as (CacheEntry & { items: readonly Item[] }) | undefined;
     const ageMs = entry === undefined ? Number.POSITIVE_INFINITY : clock.nowMs() - entry.atMs;
     if (entry !== undefined && ageMs < entry.items.length * reuseMsPerItem) {
-      return { items: entry.items, current: true };
+      return { items: entry.items, current: entry.current };
     }
-    const call = this.#call(key, query, select).then((items) => ({ items, current: true }));
+    const call = this.#call(key, query, select);
     if (entry === undefined || !allowStale || ageMs > maxStaleMs) return call;
     const cached = { items: entry.items, current: false };
     return new Promise((resolve, reject) => {
@@ -122,33 +124,30 @@ export class CatalogReader {
   }
 
   /** Equal queries at the same time are sent once. */
-  #call<Item>(
-    key: string,
-    query: CatalogQuery,
-    select: (rows: CatalogRows) => Item[],
-  ): Promise<readonly Item[]> {
+  #call<Item>(key: string, query: CatalogQuery, select: (rows: CatalogRows) => Item[]): Promise<Read<Item>> {
     const pending = this.#calls.get(key);
-    if (pending !== undefined) return pending as Promise<readonly Item[]>;
+    if (pending !== undefined) return pending as Promise<Read<Item>>;
     if (this.#calls.size >= callsMax) return Promise.reject(new ExpectedError('BUSY'));
-    const { rpc, settings } = this.#options;
+    const { clock, rpc, settings } = this.#options;
     const { allowStale, maxStaleMs } = settings();
     const mode = allowStale ? 'stale' : 'default';
     const params = { query, mode, maxStaleMs: allowStale ? maxStaleMs : null } as const;
     const call = rpc
       .call('catalog.query', params, { timeoutMs: callTimeoutMs })
-      .then(({ rows }) => {
-        const items = select(rows);
-        this.#store(key, items);
-        return items;
+      .then(({ rows, knownLeader: current, logId, offset }) => {
+        const cached = this.#cache.get(key);
+        // A server that is cut off may know less than the one that this agent used before.
+        if (!current && cached?.logId === logId && cached.offset > offset) {
+          return { items: cached.items as readonly Item[], current };
+        }
+        const entry = { items: select(rows), current, logId, offset, atMs: clock.nowMs() };
+        if (entry.items.length === 0) this.#cache.delete(key);
+        else this.#cache.set(key, entry);
+        return entry;
       })
       .finally(() => this.#calls.delete(key));
     this.#calls.set(key, call);
     return call;
-  }
-
-  #store(key: string, items: readonly unknown[]): void {
-    if (items.length === 0) this.#cache.delete(key);
-    else this.#cache.set(key, { items, atMs: this.#options.clock.nowMs() });
   }
 }
 

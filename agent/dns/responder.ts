@@ -244,7 +244,7 @@ export class Responder {
     return read.current ? wanted : this.#withoutFailedNodes(wanted);
   }
 
-  /** For instances of an earlier read. If all nodes seem to have failed, this agent is the one without a network. */
+  /** For instances that no leader keeps up to date. If all nodes seem to have failed, this agent is the one without a network. */
   #withoutFailedNodes(instances: readonly Instance[]): readonly Instance[] {
     const { membership } = this.#context;
     const running = instances.filter(({ node }) => {

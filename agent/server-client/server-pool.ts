@@ -1,29 +1,31 @@
 /**
- * The connection of a client agent to the servers. It uses one server, selected at random, until that one fails, leaves or has no
- * leader, and then connects to another one. The servers are known from gossip; until gossip knows one, the last known servers from
- * disk are tried.
+ * The connection of a client agent to the servers. It uses one server until that one fails or leaves, or `server-change.ts` finds a
+ * better one. The servers are known from gossip; until gossip knows one, the last known servers from disk are tried.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Endpoint, Random, Timer } from '../../proto/host.ts';
-import type { RpcConnection } from '../../proto/rpc/client.ts';
 import type {
   CallMethod,
   CallOptions,
   MessageMethod,
+  ReadAnswer,
   Rpc,
   RpcCalls,
   RpcMessages,
   RpcStreams,
   StreamMethod,
 } from '../../proto/rpc.ts';
+import { ServerChange, type ServerConnection } from './server-change.ts';
 
 /** Delay between two rounds over all servers; doubled each time up to the maximum. */
 const retryMsMin = 250;
 const retryMsMax = 10_000;
 /** For this time after a failed round, calls fail with NO_SERVERS at once. */
 const failedRoundMs = 1_000;
-/** Least time between two changes of the server because it has no leader. */
-const rotateMs = 2_000;
+/** Most elections are shorter. After this time without an answer or without a leader, other servers are asked. */
+const electionMs = 1_500;
+/** How long a call that failed with NO_LEADER waits for a server with a leader. */
+const searchWaitMs = 2_000;
 
 export interface KnownServer {
   /** '' when only the address is known. */
@@ -33,7 +35,7 @@ export interface KnownServer {
   readonly address: Endpoint;
 }
 
-export type ServerConnection = Rpc & Pick<RpcConnection, 'usable' | 'peer' | 'onUnusable' | 'close'>;
+export type { ServerConnection };
 
 export interface ServerPoolPorts {
   readonly clock: Clock;
@@ -41,6 +43,8 @@ export interface ServerPoolPorts {
   connect(address: Endpoint, signal: AbortSignal): Promise<ServerConnection>;
   /** Reachable servers according to gossip. */
   servers(): readonly KnownServer[];
+  /** Name of the server that this agent should use. Default: any. */
+  assignedServer?(): string | undefined;
   /** Why gossip knows no servers, if there is a reason; otherwise ''. */
   noServersReason?(): string;
   /** Last known servers from disk; used while gossip knows none. */
@@ -67,12 +71,15 @@ export class ServerPool implements Rpc {
   readonly #ports: ServerPoolPorts;
   readonly #abort = new AbortController();
   readonly #listeners = new Set<() => void>();
+  readonly #change: ServerChange<KnownServer>;
   #current: Current | undefined;
   #round: Promise<ServerConnection> | undefined;
   #retry: Timer | undefined;
   #failedRounds = 0;
   #failedAtMs = Number.NEGATIVE_INFINITY;
-  #rotatedAtMs = Number.NEGATIVE_INFINITY;
+  /** Runs for one pending call at a time. */
+  #slowCall: Timer | undefined;
+  #snapshotStreams = 0;
   #disconnectedSinceMs: number | null;
   #lastFailure = '';
   #lostId = '';
@@ -80,6 +87,20 @@ export class ServerPool implements Rpc {
   constructor(ports: ServerPoolPorts) {
     this.#ports = ports;
     this.#disconnectedSinceMs = ports.clock.wallMs();
+    const isOther = ({ name }: KnownServer) => name !== this.#current?.server.name;
+    this.#change = new ServerChange({
+      clock: ports.clock,
+      random: ports.random,
+      current: () => this.#current?.connection,
+      others: () => this.#inOrder().filter(isOther),
+      assigned: () => {
+        const assigned = ports.assignedServer?.();
+        return ports.servers().find((server) => server.name === assigned && isOther(server));
+      },
+      isTransferring: () => this.#snapshotStreams > 0,
+      connect: (server) => this.#connectTo(server),
+      use: (server, connection) => this.#setCurrent(server, connection),
+    });
   }
 
   /** Connects to a server, and to another one each time the connection is lost. */
@@ -89,6 +110,7 @@ export class ServerPool implements Rpc {
 
   async stop(): Promise<void> {
     this.#abort.abort();
+    this.#change.stop();
     this.#retry?.cancel();
     const current = this.#current;
     this.#current = undefined;
@@ -101,7 +123,7 @@ export class ServerPool implements Rpc {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Call this when gossip reports a change of the servers. */
+  /** Call this when gossip reports a change of the members. */
   serversChanged(): void {
     const current = this.#current;
     const servers = this.#ports.servers();
@@ -109,6 +131,7 @@ export class ServerPool implements Rpc {
       const isReachable = servers.some(({ nodeId }) => nodeId === current.connection.peer.nodeId);
       if (current.isReachable && !isReachable) this.#disconnect(current);
       current.isReachable ||= isReachable;
+      this.#rebalanceLater();
     }
     if (this.#current === undefined && servers.length > 0) {
       this.#failedRounds = 0;
@@ -122,7 +145,7 @@ export class ServerPool implements Rpc {
       known: this.#candidates(),
       used: this.#current?.server ?? null,
       disconnectedSinceMs: this.#disconnectedSinceMs,
-      lastFailure: this.#lastFailure,
+      lastFailure: this.#current === undefined ? this.#lastFailure : '',
     };
   }
 
@@ -132,13 +155,26 @@ export class ServerPool implements Rpc {
     options?: CallOptions,
   ): Promise<RpcCalls[M]['answer']> {
     const connection = await this.#acquire();
+    const isWatched = this.#slowCall === undefined;
+    if (isWatched) this.#searchWhileSlow(connection);
     try {
-      return await connection.call(method, params, options);
+      const answer = await connection.call(method, params, options);
+      if (isReadAnswer(answer)) {
+        this.#change.watchLeader();
+        if (!answer.knownLeader && answer.lastContactMs >= electionMs)
+          this.#change.search(connection, 'suspected');
+      }
+      return answer;
     } catch (error) {
-      if (!this.#canRetry(error, connection) || !isRepeatable(method, params)) throw error;
+      if (!(await this.#canRetry(error, connection)) || !isRepeatable(method, params)) throw error;
       const next = await this.#acquire();
       if (next === connection) throw error;
       return next.call(method, params, options);
+    } finally {
+      if (isWatched) {
+        this.#slowCall?.cancel();
+        this.#slowCall = undefined;
+      }
     }
   }
 
@@ -148,11 +184,15 @@ export class ServerPool implements Rpc {
     options?: Pick<CallOptions, 'signal' | 'token'>,
   ): AsyncGenerator<RpcStreams[M]['item'], void, undefined> {
     const connection = await this.#acquire();
+    const isSnapshot = method.startsWith('snapshot.');
+    if (isSnapshot) this.#snapshotStreams += 1;
     try {
       yield* connection.stream(method, params, options);
     } catch (error) {
-      this.#canRetry(error, connection);
+      await this.#canRetry(error, connection);
       throw error;
+    } finally {
+      if (isSnapshot) this.#snapshotStreams -= 1;
     }
   }
 
@@ -161,16 +201,25 @@ export class ServerPool implements Rpc {
   }
 
   /** True when another server may be able to answer; the next call uses that one. */
-  #canRetry(error: unknown, connection: ServerConnection): boolean {
+  async #canRetry(error: unknown, connection: ServerConnection): Promise<boolean> {
     if (isExpected(error, 'CONNECTION_LOST') || isExpected(error, 'STOPPING'))
       return !this.#abort.signal.aborted;
-    if (!isExpected(error, 'NO_LEADER') || this.#candidates().length < 2) return false;
-    const nowMs = this.#ports.clock.nowMs();
-    if (nowMs - this.#rotatedAtMs < rotateMs) return false;
-    this.#rotatedAtMs = nowMs;
-    const current = this.#current;
-    if (current?.connection === connection) this.#disconnect(current);
+    if (!isExpected(error, 'NO_LEADER')) return false;
+    this.#change.search(connection, 'reported');
+    await this.#change.searched(searchWaitMs, this.#abort.signal);
     return true;
+  }
+
+  /** A server without a leader holds a request for seconds before it reports that. */
+  #searchWhileSlow(connection: ServerConnection): void {
+    this.#slowCall = this.#ports.clock.after(electionMs, () => {
+      this.#change.search(connection, 'suspected');
+      this.#searchWhileSlow(connection);
+    });
+  }
+
+  #rebalanceLater(): void {
+    if (this.#ports.assignedServer !== undefined) this.#change.rebalanceLater();
   }
 
   async #acquire(): Promise<ServerConnection> {
@@ -199,7 +248,7 @@ export class ServerPool implements Rpc {
 
   async #runRound(): Promise<ServerConnection> {
     this.#retry?.cancel();
-    for (const server of this.#inRandomOrder()) {
+    for (const server of this.#inOrder()) {
       const connection = await this.#connectTo(server);
       if (connection !== undefined) return this.#setCurrent(server, connection);
       if (this.#abort.signal.aborted) break;
@@ -238,6 +287,7 @@ export class ServerPool implements Rpc {
     this.#disconnectedSinceMs = null;
     this.#lastFailure = '';
     connection.onUnusable(() => this.#onLost(current));
+    this.#rebalanceLater();
     for (const listener of this.#listeners) listener();
     return connection;
   }
@@ -269,13 +319,19 @@ export class ServerPool implements Rpc {
     return servers.length > 0 ? servers : this.#ports.savedServers;
   }
 
-  /** The server that was lost last is tried last. */
-  #inRandomOrder(): readonly KnownServer[] {
+  /** The assigned server first, the one that was lost last at the end, the others in random order. */
+  #inOrder(): readonly KnownServer[] {
+    const assigned = this.#ports.assignedServer?.();
+    const keyOf = ({ name }: KnownServer) => (name === assigned ? -1 : this.#ports.random.unit());
     return this.#candidates()
-      .map((server) => ({ server, key: server.nodeId === this.#lostId ? 1 : this.#ports.random.unit() }))
+      .map((server) => ({ server, key: server.nodeId === this.#lostId ? 1 : keyOf(server) }))
       .sort((one, other) => one.key - other.key)
       .map(({ server }) => server);
   }
+}
+
+function isReadAnswer(answer: unknown): answer is ReadAnswer<unknown> {
+  return typeof answer === 'object' && answer !== null && 'knownLeader' in answer;
 }
 
 /** Whether a call without a response may be sent to another server without taking effect twice. */

@@ -5,6 +5,7 @@ import type { Logger } from '../../proto/logger.ts';
 import { connectRpc, type Handlers, makeRpcHost, type StreamNetwork } from '../../proto/rpc/client.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import type { Membership } from '../gossip/membership.ts';
+import { assignedServer } from './assigned-server.ts';
 import { knownServers, otherDatacenterReason } from './known-servers.ts';
 import type { NodeIdCheck } from './node-id-check.ts';
 import { type KnownServer, ServerPool } from './server-pool.ts';
@@ -51,6 +52,7 @@ export function startPool(ports: StartPoolPorts): ServerPool {
     clock,
     random,
     servers: () => knownServers(membership, ports.datacenter),
+    assignedServer: () => assignedServer(membership, ports.datacenter, ports.node),
     noServersReason: () => otherDatacenterReason(membership, ports.datacenter),
     savedServers: ports.savedServers,
     connect: async (address, signal) => {

@@ -302,3 +302,30 @@ test('wrong queries get an error, responses get no answer', async () => {
   expect(await rcodeOf(good.subarray(0, 20))).toBe('FORMERR');
   expect(await rcodeOf(changed(good.length - 1, 3))).toBe('REFUSED');
 });
+
+test('hosts that are failed in gossip are left out only while the server has no leader, unless none would remain', async () => {
+  const dns = await DnsHarness.create();
+  dns.instances('web', 2);
+  const count = async () => (await dns.ask('web.service.consul')).answers.length;
+  dns.members.push({ name: 'web-1', state: 'failed', tags: {} } as never);
+  expect(await count()).toBe(2);
+  const { callServers } = dns;
+  dns.callServers = async (params) => ({ ...(await callServers(params)), knownLeader: false });
+  dns.clock.runFor(1_000);
+  // The second answer is from the cache.
+  expect([await count(), await count()]).toEqual([1, 1]);
+  dns.members.push({ name: 'web-2', state: 'failed', tags: {} } as never);
+  expect(await count()).toBe(2);
+});
+
+test('an older answer of a server without a leader does not replace a newer one in the cache', async () => {
+  const dns = await DnsHarness.create();
+  dns.instances('web', 1);
+  const { callServers } = dns;
+  dns.callServers = async (params) => ({ ...(await callServers(params)), offset: 9 });
+  await dns.ask('web.service.consul');
+  dns.instances('web', 2);
+  dns.callServers = async (params) => ({ ...(await callServers(params)), offset: 8, knownLeader: false });
+  dns.clock.runFor(1_000);
+  expect((await dns.ask('web.service.consul')).answers).toHaveLength(1);
+});

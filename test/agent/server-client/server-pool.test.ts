@@ -145,7 +145,7 @@ test('a server without a leader is replaced by one with a leader', async () => {
   const first = pool.status().used!.name;
   servers.answers.status = (_, server) => {
     if (server === first) throw new ExpectedError('NO_LEADER');
-    return statusOf(8);
+    return { ...statusOf(8), leader: 's3:8300' };
   };
   expect((await pool.call('status', {})).term).toBe(8);
 });
@@ -181,4 +181,22 @@ test('without servers, the error has the reason', async () => {
     code: 'NO_SERVERS',
     message: 'No known Consul servers: they are in datacenter "east"',
   });
+});
+
+test('the pool changes the server while one without a leader still holds a call', async () => {
+  const { clock, servers, pool } = setUp(['s1', 's2']);
+  await pool.call('status', {});
+  const first = pool.status().used!.name;
+  let firstLeader = 's3:8300';
+  servers.answers.status = (_, server) => ({
+    ...statusOf(1),
+    leader: server === first ? firstLeader : 's3:8300',
+  });
+  servers.answers['leader.time'] = () => new Promise(() => {});
+  void pool.call('leader.time', {});
+  await clock.settleFor(4_000);
+  expect(pool.status().used!.name).toBe(first);
+  firstLeader = '';
+  await clock.settleFor(2_000);
+  expect(pool.status().used!.name).not.toBe(first);
 });

@@ -1,0 +1,44 @@
+/**
+ * Spreads client agents evenly over the servers, without messages: all agents compute the same assignment from the members in gossip.
+ * It is rendezvous hashing with a limit for each server, so a member that joins or fails moves few others.
+ */
+import { createHash } from 'node:crypto';
+import { isReachable } from '../../proto/schema/member-report.ts';
+import type { Membership } from '../gossip/membership.ts';
+import { knownServers } from './known-servers.ts';
+
+/** With more client agents, hashing is even enough without the limit. */
+const limitedClientsMax = 200;
+
+/** Name of the server that the client agent `node` should use; undefined if gossip knows none. */
+export function assignedServer(
+  membership: Pick<Membership, 'members'>,
+  datacenter: string,
+  node: string,
+): string | undefined {
+  const servers = knownServers(membership, datacenter).map(({ name }) => name);
+  const clients = membership
+    .members()
+    .filter(
+      (member) => isReachable(member) && member.tags.dc === datacenter && !servers.includes(member.name),
+    )
+    .map(({ name }) => name);
+  if (servers.length === 0 || clients.length > limitedClientsMax) return byPreference(servers, node)[0];
+  const share = Math.floor(clients.length / servers.length);
+  const counts = new Map(servers.map((server) => [server, 0]));
+  for (const client of clients.sort()) {
+    const order = byPreference(servers, client);
+    const firstBelow = (limit: number) => order.find((server) => counts.get(server)! < limit);
+    const server = firstBelow(share) ?? firstBelow(share + 1)!;
+    if (client === node) return server;
+    counts.set(server, counts.get(server)! + 1);
+  }
+  return undefined;
+}
+
+function byPreference(servers: readonly string[], client: string): string[] {
+  return servers
+    .map((server) => ({ server, hash: createHash('sha256').update(`${client}\n${server}`).digest('hex') }))
+    .sort((a, b) => (a.hash < b.hash ? -1 : 1))
+    .map(({ server }) => server);
+}
