@@ -20,8 +20,8 @@ import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
 
 export interface Agent {
-  /** Leaves the cluster where `leave_on_terminate` is set, then stops everything. */
-  stop(): Promise<void>;
+  /** Leaves the cluster where `leave_on_terminate` is set, then stops everything. After a `failure` it announces that instead. */
+  stop(failure?: Error | null): Promise<void>;
   /**
    * Reads the configuration again. Rejects with its errors, and then nothing changes. Settings that need a restart keep
    * their value and are listed in the result.
@@ -47,7 +47,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   try {
     return await starting;
   } catch (error) {
-    await running.stop();
+    await running.stop(error);
     throw error;
   }
 }
@@ -69,11 +69,11 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   const reloader = makeReloader(context, parts, watches, autoReload);
   const leaveGossip = gossipLeave(cluster);
   const agent: Agent = {
-    stop: async () => {
+    stop: async (failure = null) => {
       try {
-        if (current.config.leaveOnTerminate) await leaveGossip(false);
+        if (failure === null && current.config.leaveOnTerminate) await leaveGossip(false);
       } finally {
-        await running.stop();
+        await running.stop(failure);
       }
     },
     reload: () => reloader.reload(),

@@ -1,5 +1,5 @@
 /** Error messages of one line with advice, for errors that prevent the start. */
-import { ExpectedError, messageOf } from '../proto/errors.ts';
+import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
 import type { Endpoint } from '../proto/host.ts';
 import { formatAddress } from '../proto/text/address.ts';
 
@@ -18,6 +18,14 @@ export function listenError(what: string, key: string, at: Endpoint, error: unkn
   if (known === undefined) return error;
   const text = `cannot listen for ${what} on ${formatAddress(at)} (${key}): ${known}`;
   return new ExpectedError('CANNOT_LISTEN', text, { cause: error });
+}
+
+/** Another agent has the node name of this one. */
+export class NameTakenError extends Error {}
+
+/** Then the name or the id belongs to an agent that has not failed. */
+export function isIdentityConflict(failure: unknown): boolean {
+  return failure instanceof NameTakenError || isExpected(failure, 'NODE_ID_IN_USE');
 }
 
 /** False for bugs, which need a stack trace. */

@@ -56,6 +56,14 @@ export interface Disk {
   remove(path: string): Promise<void>;
   /** Makes creations, renames and removals in this folder durable. */
   syncFolder(folder: string): Promise<void>;
+  /** Of the file system that has this folder. Missing for a disk without a size. */
+  space?(folder: string): Promise<DiskSpace>;
+}
+
+export interface DiskSpace {
+  /** Without the blocks that are reserved for root. */
+  readonly freeBytes: number;
+  readonly totalBytes: number;
 }
 
 export interface OpenOptions {

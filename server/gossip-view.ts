@@ -22,6 +22,8 @@ export interface GossipMember {
   readonly host: string;
   readonly datacenter: string;
   readonly state: MemberState;
+  /** The error with which its agent exits. Such a member is `failed` at once. Default: none. */
+  readonly exitReason?: string | undefined;
   readonly incarnation: number;
   /** When the member got this state, in Unix milliseconds. */
   readonly sinceMs: number;

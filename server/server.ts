@@ -27,7 +27,7 @@ import { type GossipView, memberWithId } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import { LeaderTasks, type LeaderTasksLimits } from './leader/leader-tasks.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
-import { QuorumAlarm } from './notify/quorum-alarm.ts';
+import { ServerMonitor } from './self-monitoring/server-monitor.ts';
 import type { SoftState } from './raft/ready.ts';
 import { makeHandlers } from './rpc/dispatch.ts';
 import { localRpc } from './rpc/in-process.ts';
@@ -96,7 +96,7 @@ export class Server {
   #consensus: Consensus | null = null;
   #leaderTasks: LeaderTasks | null = null;
   #stopBackfill = async (): Promise<void> => {};
-  #quorumAlarm: QuorumAlarm | null = null;
+  #monitor: ServerMonitor | null = null;
   #leftMs = Number.NEGATIVE_INFINITY;
   #stopGossip: () => void = () => {};
 
@@ -114,6 +114,8 @@ export class Server {
       leader,
       consensus,
       leaderTasks: () => this.#leaderTasks,
+      monitor: () => this.#monitor,
+      notify: ports.notify ?? noNotifications,
       otherServers: () => this.#others(),
       rpc,
       agents: (nodeId) => this.#transport.agents(nodeId),
@@ -192,6 +194,11 @@ export class Server {
     await this.#leaderTasks?.notify.reload();
   }
 
+  /** The agent exits because of an error, and has announced that by gossip. */
+  async reportExit(): Promise<void> {
+    await this.#monitor?.alarm.beforeExit();
+  }
+
   /** Transfers leadership and stops. The server stays a voter. */
   async stop(): Promise<void> {
     if (this.#stopping.signal.aborted) return;
@@ -201,7 +208,7 @@ export class Server {
     if (consensus?.raftNode.isLeader) await this.#giveUpLeadership(consensus);
     this.#stopping.abort();
     this.#leaderTasks?.stop();
-    this.#quorumAlarm?.stop();
+    this.#monitor?.alarm.stop();
     await this.#stopBackfill();
     await consensus?.stop();
     await this.#transport.stop();
@@ -300,6 +307,7 @@ export class Server {
     );
     await this.#confirmId(consensus);
     this.#consensus = consensus;
+    const monitor = this.#startMonitor(consensus, rpc);
     this.#leaderTasks = new LeaderTasks(
       {
         id: this.id,
@@ -313,6 +321,7 @@ export class Server {
         notify: this.#ports.notify ?? noNotifications,
         commandLevel: this.#commandLevel,
         rpc,
+        probeSelf: (params) => monitor.probe(params),
         pingAgent: (node) => this.localRpc().call('agent.output', { node, checks: [] }),
       },
       config,
@@ -323,27 +332,17 @@ export class Server {
     const { events } = consensus;
     const backfill = { events, clock, logger, otherServers: () => this.#others(), rpc };
     this.#stopBackfill = startTask((signal) => backfillEvents(backfill, signal));
-    this.#startQuorumAlarm(consensus);
     this.#followAddresses();
     for (const listener of this.#onCluster) listener(consensus);
     this.#onCluster.clear();
   }
 
-  #startQuorumAlarm({ raftNode, fsm, identity }: Consensus): void {
-    const { clock, logger, gossip, notify } = this.#ports;
-    this.#quorumAlarm?.stop();
-    if (notify === undefined) return;
-    this.#quorumAlarm = new QuorumAlarm({
-      id: this.id,
-      clock,
-      logger,
-      gossip,
-      notify,
-      logId: identity.logId,
-      hasLeader: () => raftNode.softState.leader !== null,
-      lastTerm: () => fsm.state.electedTerm,
-    });
-    this.#quorumAlarm.start();
+  #startMonitor(consensus: Consensus, rpc: (id: ServerId) => Rpc): ServerMonitor {
+    const { notify = noNotifications } = this.#ports;
+    this.#monitor?.alarm.stop();
+    this.#monitor = new ServerMonitor({ ...this.#ports, id: this.id, notify, consensus, rpc });
+    this.#monitor.alarm.start();
+    return this.#monitor;
   }
 
   /** The data directory may be a copy, so this server does not vote or respond before its node id is confirmed. */

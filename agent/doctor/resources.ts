@@ -1,10 +1,12 @@
 /** Flush time and free space of the data directory, and file descriptors. */
 import { randomUUID } from 'node:crypto';
 import { readdirSync } from 'node:fs';
-import { open, rm, statfs } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { openFilesMax } from '../../proto/open-files.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
+import { RealDisk } from '../host/disk.ts';
+import { freeBytesMin } from '../../proto/store/free-space.ts';
 import { codeOf, critical, orPassing, passing, type Result, skipped, warning } from './finding.ts';
 import { existingFolder } from './rights.ts';
 
@@ -12,7 +14,6 @@ const flushes = 5;
 /** Every Raft commit waits for a flush. */
 const flushWarningMs = 50;
 const flushCriticalMs = 500;
-const freeMiBMin = 256;
 
 export async function examineDisk({ dataDir, server }: AgentConfig): Promise<readonly Result[]> {
   if (dataDir === null) return [skipped('This agent stores nothing on disk.')];
@@ -20,10 +21,10 @@ export async function examineDisk({ dataDir, server }: AgentConfig): Promise<rea
   const flushMs = await medianFlushMs(folder).catch(codeOf);
   if (typeof flushMs === 'string')
     return [critical(`A test write in ${folder} failed (${flushMs}).`, 'Check free space and permissions.')];
-  const { bavail, bsize } = await statfs(folder);
-  const freeMiB = Math.floor((bavail * bsize) / 2 ** 20);
+  const space = await new RealDisk().space(folder);
+  const freeMiB = Math.floor(space.freeBytes / 2 ** 20);
   const problems: Result[] = [];
-  if (freeMiB < freeMiBMin)
+  if (space.freeBytes < freeBytesMin(space))
     problems.push(
       warning(`Only ${freeMiB} MiB are free in ${folder}.`, 'Free some space, or move data_dir.'),
     );

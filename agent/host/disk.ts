@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import type { Disk, DiskFile, OpenOptions } from '../../proto/host.ts';
+import type { Disk, DiskFile, DiskSpace, OpenOptions } from '../../proto/host.ts';
 import { Semaphore } from './semaphore.ts';
 
 const operationsMax = 3;
@@ -31,6 +31,11 @@ export class RealDisk implements Disk {
     if (options.durable) flags |= fs.constants.O_DSYNC;
     const fd = await this.#operations.run(() => open(path, flags, options.mode ?? 0o644));
     return new RealFile(fd, path, this.#operations);
+  }
+
+  async space(folder: string): Promise<DiskSpace> {
+    const { bavail, blocks, bsize } = await this.#operations.run(() => fs.promises.statfs(folder));
+    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
   }
 
   async list(folder: string): Promise<string[]> {

@@ -61,6 +61,8 @@ export interface EmbeddedServer {
   reload(): void;
   /** Removes the server from the Raft configuration. Rejects with QUORUM when too few voters would remain. */
   leave(): Promise<void>;
+  /** Before an exit by error: notifies the receivers if no other server is left to do that. */
+  reportExit(): Promise<void>;
 }
 
 export type StartServer = (context: ServerContext) => Promise<ListeningServer>;

@@ -15,6 +15,8 @@ import type { EmbeddedServer, ListeningServer } from '../server-client/embedded-
 import { knownServers, otherDatacenterReason, SavedServers } from '../server-client/known-servers.ts';
 import { OwnNodeId } from '../server-client/own-node-id.ts';
 import type { KnownServer } from '../server-client/server-pool.ts';
+import { NameTakenError } from '../startup-errors.ts';
+import { announceFailure } from './announce-failure.ts';
 import type { AgentContext, AgentHost, AgentOptions } from './context.ts';
 import type { LocalParts } from './local.ts';
 
@@ -49,7 +51,7 @@ export async function startCluster(
     record: local.record.bind(local),
     checks: local.services.agentChecks,
     hasAccessControl,
-    onNameTaken: (text) => onEnd(new Error(text)),
+    onNameTaken: (text) => onEnd(new NameTakenError(text)),
   });
   const keyringPath = keyringPathOf(context);
   const rpcKeys = new RpcKeys((await loadKeyring(disk, keyringPath, context.keys)).keys);
@@ -100,11 +102,13 @@ export async function startCluster(
 
   const gossip = await host.startGossip(gossipOptions(context, keyringPath, listening));
   running.onStop(() => gossip.stop());
+  running.onFailure((failure) => announceFailure(context, gossip, failure));
   rpcKeys.follow(gossip);
   gossip.onMessage((message) => messages.receive(message));
   gossip.onChange(({ kind, member }) => logger.info(`member ${member.name} ${kind}`));
   savedServers.follow(gossip);
   const server = (await listening?.join(gossip)) ?? null;
+  if (server !== null) running.onFailure(() => server.reportExit());
   const gossipEvents = new GossipEvents({
     clock,
     node: nodeName,

@@ -2,10 +2,12 @@
 
 import { messageOf } from '../../proto/errors.ts';
 import type { AgentLogger } from '../logger.ts';
+import { isIdentityConflict } from '../startup-errors.ts';
 
 export class RunningParts {
   readonly #logger: AgentLogger;
   readonly #stops: Array<() => Promise<void> | void> = [];
+  readonly #failureReports: Array<(failure: unknown) => Promise<void>> = [];
   #stopping: Promise<void> | null = null;
 
   constructor({ logger }: { readonly logger: AgentLogger }) {
@@ -16,14 +18,20 @@ export class RunningParts {
     this.#stops.push(stop);
   }
 
-  /** Stops the newest part first. */
-  stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
+  /** Before an exit by error, these run in order while all parts still run. Stopping a part may hang on a broken disk. */
+  onFailure(report: (failure: unknown) => Promise<void>): void {
+    this.#failureReports.push(report);
+  }
+
+  /** Stops the newest part first. `failure` is the error that ends the agent. */
+  stop(failure: unknown = null): Promise<void> {
+    this.#stopping ??= this.#stop(failure);
     return this.#stopping;
   }
 
-  async #stop(): Promise<void> {
-    for (const stop of this.#stops.reverse()) {
+  async #stop(failure: unknown): Promise<void> {
+    const reports = failure === null || isIdentityConflict(failure) ? [] : this.#failureReports.map((report) => () => report(failure));
+    for (const stop of [...reports, ...this.#stops.reverse()]) {
       try {
         await stop();
       } catch (error) {

@@ -28,6 +28,8 @@ export const eventKinds = [
   'leader.elected',
   'server.added',
   'server.removed',
+  'server.warning',
+  'server.warning_ended',
   'security.rejected',
   'security.name_conflict',
   'agent.stalled',

@@ -2,12 +2,13 @@
 import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Membership, ServerId } from '../../proto/raft.ts';
-import type { Rpc } from '../../proto/rpc.ts';
+import type { ParamsOf, ResultOf, Rpc } from '../../proto/rpc.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
 import type { GossipView } from '../gossip-view.ts';
 import type { NotifyPorts } from '../notify/notify-task.ts';
+import type { RaftStatus } from '../raft/ready.ts';
 
 export interface RetentionLimits {
   /** Default 1,000,000. */
@@ -35,6 +36,10 @@ export interface LeaderContext {
   /** Time of the cluster. */
   elapsedMs(): number;
   membership(): Membership;
+  raftStatus(): RaftStatus;
+  /** Rejects with an `ExpectedError` when that server does not become the leader. */
+  transferLeadership(to: ServerId): Promise<void>;
+  probeSelf(params: ParamsOf<'server.probe'>): Promise<ResultOf<'server.probe'>>;
   rpc(server: ServerId): Rpc;
   /** Rejects with TIMEOUT when the agent does not answer, and with NOT_FOUND when no server has a connection to it. */
   pingAgent(node: string): Promise<unknown>;

@@ -13,7 +13,8 @@ import { AgentWatch } from './agent-watch.ts';
 import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import type { LeaderContext, LeaderTask, RetentionLimits } from './context.ts';
 import { CursorLeases } from './cursor-leases.ts';
-import { sendHeartbeats } from './heartbeat.ts';
+import { startLeaderMonitor } from '../self-monitoring/leader-monitor.ts';
+import { transferLeadership } from '../consensus/transfer-leadership.ts';
 import { createInitialToken } from './initial-token.ts';
 import { createLinkKey } from './link-key.ts';
 import { MissedAbsences } from './missed-absences.ts';
@@ -47,6 +48,7 @@ export interface LeaderTasksOptions
     | 'gossip'
     | 'notify'
     | 'commandLevel'
+    | 'probeSelf'
     | 'rpc'
     | 'pingAgent'
   > {
@@ -61,7 +63,6 @@ const tasks: readonly LeaderTask[] = [
   createLinkKey,
   watchOutages,
   createInitialToken,
-  sendHeartbeats,
 ];
 
 /** Starts the tasks in each term as leader. Those that RPC methods call are objects, and are the public fields. */
@@ -90,6 +91,8 @@ export class LeaderTasks {
       state: () => fsm.state,
       elapsedMs: () => raftNode.elapsedMs,
       membership: () => raftNode.status().membership,
+      raftStatus: () => raftNode.status(),
+      transferLeadership: (to) => transferLeadership(raftNode, options.clock, to),
       propose: (body) => raftNode.propose(body),
       confirmLeader: () => raftNode.readBarrier('consistent'),
     };
@@ -142,7 +145,8 @@ export class LeaderTasks {
       // After a restart, the newest command is the last proof of a leader. 0 when there is none.
       const lostMs = Math.round(this.#leaderLostMs ?? state().events.timeMs);
       const { reconcile, agentWatch, absences, autopilot, cursors, notify } = this;
-      for (const task of [reconcile, agentWatch, absences, autopilot, cursors, notify]) task.start(signal);
+      for (const task of [reconcile, agentWatch, absences, autopilot, cursors]) task.start(signal);
+      notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));
       for (const task of tasks) void task(this.#leader, signal);
       const election = { kind: 'leader.elected', v: 1, node: this.#options.name, nodeId: id, term } as const;
       await propose(lostMs > 0 ? { ...election, leaderlessSinceMs: lostMs } : election);

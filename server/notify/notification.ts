@@ -1,4 +1,5 @@
 /** What a receiver is given, and what it answers. The core in this folder decides, the files in `receivers/` send. */
+import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
 
 /** The state of one node, service or check in a notification. */
 export interface Alert {
@@ -77,13 +78,7 @@ export interface Notification {
 /** Maximum number of alerts that a notification lists. */
 export const alertsMax = 20;
 
-export type DeliveryResult =
-  /** `detail` is the answer for people, such as `HTTP 200`. `warning` names a part that failed, for `rollcall notify status`. */
-  | { readonly kind: 'delivered'; readonly detail: string; readonly warning?: string }
-  /** Another attempt may succeed. `afterMs`: what the receiver asked for (`Retry-After`). */
-  | { readonly kind: 'retry'; readonly reason: string; readonly afterMs?: number }
-  /** Another attempt would fail too. */
-  | { readonly kind: 'rejected'; readonly reason: string };
+export type { DeliveryResult };
 
 export interface Receiver {
   readonly name: string;

@@ -38,7 +38,8 @@ const behindMsMax = 3 * 60 * 60 * 1000;
 const retryMs = 1_000;
 /** Failures of one receiver are logged at most this often. */
 const warningIntervalMs = 600_000;
-const waitMsMax = 60_000;
+/** An idle run also makes passes, so that one that hangs can be told from it. */
+const waitMsMax = 10_000;
 /** Receivers that people read: more than this number of messages at once would not help them. */
 const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set(['slack', 'email', 'ntfy']);
 const waitingForPeopleMax = 50;
@@ -86,12 +87,12 @@ export class NotifyRun {
   }
 
   /** Resolves after `stop` or `finish`. Rejects when this server is no longer the leader, and after an internal error. */
-  async run(receivers: ReadonlyMap<string, Receiver>): Promise<void> {
+  async run(receivers: ReadonlyMap<string, Receiver>, onPass: () => void): Promise<void> {
     const { signal } = this.#stopped;
     const unsubscribe = this.#ports.events.onAppend(() => this.#wake.notify());
     this.#receivers = receivers;
     try {
-      await this.#loop(signal);
+      await this.#loop(signal, onPass);
     } finally {
       unsubscribe();
       this.stop();
@@ -106,7 +107,7 @@ export class NotifyRun {
     this.stop();
   }
 
-  async #loop(signal: AbortSignal): Promise<void> {
+  async #loop(signal: AbortSignal, onPass: () => void): Promise<void> {
     let core = this.#load();
     while (!signal.aborted) {
       this.#core = core;
@@ -121,6 +122,7 @@ export class NotifyRun {
         core = this.#load();
         continue;
       }
+      onPass();
       if (!hasSaved) await this.#wait(core);
     }
   }

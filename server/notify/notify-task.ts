@@ -16,6 +16,8 @@ export interface NotifyPorts {
   ping(url: string): Promise<void>;
 }
 
+type ReceiverSource = Pick<NotifyPorts, 'makeReceiver'>;
+
 /** Time until it starts again after an error. */
 const restartMs = 10_000;
 
@@ -23,7 +25,10 @@ export class NotifyTask {
   readonly #ports: NotifyRunPorts;
   readonly #agent: NotifyPorts;
   #run: NotifyRun | null = null;
-  #isLeader = false;
+  /** Null while this server is not the leader. */
+  #delivery: ReceiverSource | null = null;
+  /** When a run last finished a pass over events and notifications. */
+  #passedMs = 0;
 
   constructor(ports: NotifyRunPorts, agent: NotifyPorts) {
     this.#ports = ports;
@@ -35,15 +40,25 @@ export class NotifyTask {
     return this.#run?.core ?? null;
   }
 
+  /** Milliseconds since the last complete pass: about ten seconds at most, unless it hangs or keeps failing. 0 without receivers. */
+  get stalledMs(): number {
+    return this.#run === null ? 0 : this.#ports.clock.nowMs() - this.#passedMs;
+  }
+
+  /** Whether notifications wait for this receiver. Also true while that is not known yet. */
+  mayHaveWaiting(receiver: string): boolean {
+    return this.core?.status().some(({ name, waiting }) => name === receiver && waiting > 0) ?? true;
+  }
+
   /** Runs until `signal` aborts at the end of the term. */
-  start(signal: AbortSignal): void {
-    this.#isLeader = true;
+  start(signal: AbortSignal, delivery: ReceiverSource): void {
+    this.#delivery = delivery;
     this.#begin();
     onAbort(signal, () => this.#stop());
   }
 
   #stop(): void {
-    this.#isLeader = false;
+    this.#delivery = null;
     this.#run?.stop();
     this.#run = null;
   }
@@ -61,21 +76,24 @@ export class NotifyTask {
   }
 
   #begin(isAfterFailure = false): void {
+    if (this.#run === null) this.#passedMs = this.#ports.clock.nowMs();
     this.#run?.stop();
     this.#run = null;
     const config = this.#agent.config();
-    if (!this.#isLeader || config === null || config.receivers.length === 0) return;
+    if (this.#delivery === null || config === null || config.receivers.length === 0) return;
     const run = new NotifyRun(this.#ports, config, isAfterFailure);
     this.#run = run;
-    void this.#watch(run, config);
+    void this.#watch(run, config, this.#delivery);
   }
 
   /** An error in the code of notifications must not end the server: the next leader would end too. */
-  async #watch(run: NotifyRun, config: NotifyConfig): Promise<void> {
+  async #watch(run: NotifyRun, config: NotifyConfig, delivery: ReceiverSource): Promise<void> {
     const { clock, logger } = this.#ports;
     try {
-      const receivers = await Promise.all(config.receivers.map((each) => this.#agent.makeReceiver(each)));
-      await run.run(new Map(receivers.map((receiver) => [receiver.name, receiver])));
+      const receivers = await Promise.all(config.receivers.map((each) => delivery.makeReceiver(each)));
+      await run.run(new Map(receivers.map((receiver) => [receiver.name, receiver])), () => {
+ this.#passedMs = clock.nowMs();
+});
     } catch (error) {
       const stack = error instanceof Error ? error.stack : undefined;
       if (!isExpected(error)) logger.error(`notifications have stopped: ${messageOf(error)}`, { stack });

@@ -1,7 +1,7 @@
 /** The gossip members in the form that the server needs. Empty until gossip starts: the server listens before that. */
 
 import type { Random } from '../../../proto/host.ts';
-import type { MemberReport } from '../../../proto/schema/member-report.ts';
+import { isReachable, type MemberReport } from '../../../proto/schema/member-report.ts';
 import type { GossipChange, GossipMember, GossipView } from '../../../server/gossip-view.ts';
 import type { Member, Membership } from '../../gossip/membership.ts';
 import { queryMembers } from '../../gossip-events/member-reports.ts';
@@ -62,7 +62,9 @@ function seen(member: Member): GossipMember {
     copyOf: tags.rc_copy_of,
     host: address.host,
     datacenter: tags.dc ?? '',
-    state,
+    // A service manager may restart the agent before any probe has failed.
+    state: tags.rc_exit !== undefined && isReachable(member) ? 'failed' : state,
+    exitReason: tags.rc_exit,
     incarnation,
     sinceMs,
     server: serverAddressFromTags(member),

@@ -25,14 +25,14 @@ const stopTimeoutMs = 5_000;
 export async function runAgent(config: AgentConfig, reload: () => Promise<LoadedConfig>): Promise<void> {
   const logger = makeLogger(config);
   const manager = serviceManager(logger);
-  continueWithoutFileDescriptors(logger);
+  const uncaught = handleUncaughtErrors(logger);
   const tls = new TlsReloader();
   let folder: DataFolder | undefined;
   try {
     await tls.use(config);
     const opened = await openHost(config, logger, tls);
     folder = opened.folder;
-    const run: Run = { ...opened, config, reload, logger, tls, manager };
+    const run: Run = { ...opened, config, reload, logger, tls, manager, uncaught };
     let failure = await runOnce(run);
     while (isExpected(failure, 'NODE_ID_IN_USE')) {
       await takeNewNodeId(folder, config, failure, logger);
@@ -46,16 +46,26 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
   }
 }
 
+interface UncaughtErrors {
+  /** Stops the agent; null while it starts or stops. */
+  end: ((error: Error) => void) | null;
+}
+
 /**
  * Without free file descriptors a library may throw an error that nothing catches. The agent logs it and continues, since it
- * retries what it could not open. Every other uncaught error ends the process, as it does without this handler.
+ * retries what it could not open. Every other uncaught error ends the process; a running agent first announces the reason.
  */
-function continueWithoutFileDescriptors(logger: Logger): void {
+function handleUncaughtErrors(logger: Logger): UncaughtErrors {
+  const uncaught: UncaughtErrors = { end: null };
   process.on('uncaughtException', (error) => {
     const openFileError = findOpenFileError(error);
-    if (openFileError === undefined) throw error;
-    logger.error(`${openFileError}: ${error.message}`);
+    if (openFileError !== undefined) return logger.error(`${openFileError}: ${error.message}`);
+    if (uncaught.end === null) throw error;
+    const failure = new Error(`internal error: ${oneLine(error)}`);
+    logger.error(failure.message, { stack: error?.stack });
+    uncaught.end(failure);
   });
+  return uncaught;
 }
 
 interface Run {
@@ -66,10 +76,11 @@ interface Run {
   readonly logger: AgentLogger;
   readonly tls: TlsReloader;
   readonly manager: ServiceManager;
+  readonly uncaught: UncaughtErrors;
 }
 
 /** Returns the error that stopped the agent, or null after a signal or `rollcall leave`. */
-async function runOnce({ host, folder, config, reload, logger, tls, manager }: Run): Promise<Error | null> {
+async function runOnce({ host, folder, config, reload, logger, tls, manager, uncaught }: Run): Promise<Error | null> {
   let end: (failure: Error | null) => void = () => {};
   const ended = new Promise<Error | null>((resolve) => {
     end = resolve;
@@ -94,11 +105,13 @@ async function runOnce({ host, folder, config, reload, logger, tls, manager }: R
     logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
     const removeSignalHandlers = handleSignals(agent, logger, manager, () => end(null));
     manager.ready();
+    uncaught.end = end;
     const failure = await ended;
+    uncaught.end = null;
     // With a new node id the agent starts again in this process.
     if (!isExpected(failure, 'NODE_ID_IN_USE')) manager.stopping();
     const timer = setTimeout(() => process.exit(failure === null ? 0 : exitFailed), stopTimeoutMs);
-    await agent.stop();
+    await agent.stop(failure);
     clearTimeout(timer);
     removeSignalHandlers();
     return failure;

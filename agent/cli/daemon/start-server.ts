@@ -122,6 +122,7 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
     hasLeader: () => (server.consensus?.raftNode.softState.leader ?? null) !== null,
     raftStatus: () => raftStatus(server),
     leave: () => server.leave(),
+    reportExit: () => server.reportExit(),
     reload: () => void server.reload(),
   };
 }

@@ -88,7 +88,8 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
       );
     }
   }
-  if (routes.length > 0) checkRoutes(notifyConfigOf(settings), String(read(tree, 'datacenter')), report);
+  // A receiver that only the default of on_quorum_loss uses was probably forgotten in the routes.
+  if (routes.length > 0) checkRoutes(notifyConfigOf({ on_quorum_loss: [], ...settings }), String(read(tree, 'datacenter')), report);
 }
 
 type Report = (level: 'error' | 'warning', path: Path, message: string) => void;
@@ -119,7 +120,7 @@ function checkRoutes(
   ];
   for (const [index, { name }] of receivers.entries()) {
     if (!used.includes(name))
-      report('warning', ['receivers', index], `no route names "${name}": it gets no notifications`);
+      report('warning', ['receivers', index], `no route names "${name}": it gets no notifications about nodes and checks`);
   }
 }
 

@@ -12,5 +12,6 @@ export * from './notify.ts';
 export * from './operator.ts';
 export * from './outages.ts';
 export * from './read.ts';
+export * from './self-monitoring.ts';
 export * from './silences.ts';
 export * from './snapshots.ts';

@@ -1,5 +1,6 @@
 /** Notifications: what was delivered, what waits, and what failed. */
 
+import { z } from 'zod';
 import { call, noParams } from './wire.ts';
 
 /** How the leader gets on with telling one receiver. */
@@ -46,7 +47,20 @@ export interface NotifyStatus {
   readonly recent: readonly NotificationResult[];
 }
 
+export type DeliveryResult =
+  /** `detail` is the answer for people, such as `HTTP 200`. `warning` names a part that failed, for `rollcall notify status`. */
+  | { readonly kind: 'delivered'; readonly detail: string; readonly warning?: string }
+  /** Another attempt may succeed. `afterMs`: what the receiver asked for (`Retry-After`). */
+  | { readonly kind: 'retry'; readonly reason: string; readonly afterMs?: number }
+  /** Another attempt would fail too. */
+  | { readonly kind: 'rejected'; readonly reason: string };
+
 export const notifyRpc = {
+  /**
+   * The leader lets a follower make one attempt, unless the monotonic clock of the follower is past `startByMs`. The content is not
+   * validated: only the leader may send it.
+   */
+  'notify.relay': call(z.object({ notification: z.looseObject({ receiver: z.string() }), startByMs: z.number() })).returns<DeliveryResult>(),
   'notify.status': call(noParams).returns<NotifyStatus>(),
   /** Notifications that could not be delivered, oldest first. */
   'notify.failed': call(noParams).returns<{ failed: readonly NotificationResult[] }>(),

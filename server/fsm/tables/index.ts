@@ -13,6 +13,7 @@ import { nodeExitsTable } from './node-exits.ts';
 import { notifyTable } from './notify.ts';
 import { outagesTable } from './outages.ts';
 import { restoreTable } from './restore.ts';
+import { serverWarningsTable } from './server-warnings.ts';
 import { silencesTable } from './silences.ts';
 
 /** Tables are saved, are restored and get events in this order. */
@@ -30,5 +31,6 @@ export const tableList = [
   outagesTable,
   notifyTable,
   linkKeyTable,
+  serverWarningsTable,
   restoreTable,
 ] as const;

@@ -9,11 +9,11 @@ import { renderText, renderTitle } from './templates.ts';
 export function notificationOf(
   notice: Notice,
   config: NotifyConfig,
-  { logId, linkKey }: { readonly logId: string; readonly linkKey: string },
+  { logId, linkKey, path }: { readonly logId: string; readonly linkKey: string; readonly path?: string },
 ): Notification {
   const { sequence: _, lane: __, createdMs, ...said } = notice;
   const { receiver, incident, number, alerts } = notice;
-  const url = config.pageUrl === '' ? '' : `${config.pageUrl}${pathOf(alerts)}`;
+  const url = config.pageUrl === '' ? '' : `${config.pageUrl}${path ?? pathOf(alerts)}`;
   const canBeTaken = phaseOf(notice.kind) === 'firing';
   const content = { ...said, url, ackUrl: canBeTaken ? ackUrl(config.pageUrl, linkKey, incident) : '' };
   return {

@@ -9,6 +9,8 @@ import type { Consensus } from '../../consensus/consensus.ts';
 import type { ForwardToLeader } from '../../consensus/forward-to-leader.ts';
 import type { AgentConnection } from '../../host.ts';
 import type { LeaderTasks } from '../../leader/leader-tasks.ts';
+import type { NotifyPorts } from '../../notify/notify-task.ts';
+import type { ServerMonitor } from '../../self-monitoring/server-monitor.ts';
 
 export interface MethodContext {
   readonly id: ServerId;
@@ -17,6 +19,8 @@ export interface MethodContext {
   /** Null while this server is in no cluster. */
   consensus(): Consensus | null;
   leaderTasks(): LeaderTasks | null;
+  monitor(): ServerMonitor | null;
+  readonly notify: NotifyPorts;
   /** All other servers, the leader first. */
   otherServers(): readonly ServerId[];
   rpc(server: ServerId): Rpc;
@@ -61,6 +65,12 @@ export function consensusOf(context: MethodContext): Consensus {
   const consensus = context.consensus();
   if (consensus === null) throw new ExpectedError('NO_LEADER', 'this server is in no cluster yet');
   return consensus;
+}
+
+export function monitorOf(context: MethodContext): ServerMonitor {
+  const monitor = context.monitor();
+  if (monitor === null) throw new ExpectedError('NO_LEADER', 'this server is in no cluster yet');
+  return monitor;
 }
 
 export function leaderTasksOf(context: MethodContext): LeaderTasks {

@@ -13,6 +13,7 @@ import { nodeClaimMethods } from './node-claim.ts';
 import { notifyMethods } from './notify.ts';
 import { operatorMethods } from './operator.ts';
 import { outageMethods } from './outages.ts';
+import { selfMonitoringMethods } from './self-monitoring.ts';
 import { silenceMethods } from './silences.ts';
 import { snapshotMethods } from './snapshots.ts';
 
@@ -29,6 +30,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...notifyMethods,
   ...operatorMethods,
   ...outageMethods,
+  ...selfMonitoringMethods,
   ...silenceMethods,
   ...snapshotMethods,
 };

@@ -4,10 +4,12 @@ import { notifyRpc } from '../../../proto/schema/rpc/notify.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';
 import { recordsOf } from '../../fsm/tables/notify.ts';
 import type { FailedNotice, RecentNotification } from '../../notify/records.ts';
+import { relay } from '../../self-monitoring/relay.ts';
 import { defineMethods } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 
 export const notifyMethods = defineMethods(notifyRpc, {
+  'notify.relay': { access: 'servers', runsOn: 'any', idempotency: 'notIdempotent', handle: relay },
   'notify.status': {
     access: 'operator:read',
     runsOn: 'leader',

@@ -36,6 +36,8 @@ function filled(): FsmHarness {
     withinMs: 1,
   });
   harness.commit({ kind: 'notify.linkKey', v: 1, key: 'key' });
+  const warning = { kind: 'disk', subject: 'id-s1', node: 's1', output: 'full', receivers: ['ops'] } as const;
+  harness.commit({ kind: 'warning.begin', v: 1, warning });
   const incident = {
     id: '1',
     receiver: 'ops',
@@ -112,7 +114,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     );
   expect(rowsOf(harness.fsm.state)).toBe(rowsOf(state));
   const omitted = kindsOf(state).filter((kind) => !kindsOf(harness.fsm.state).includes(kind));
-  expect(omitted).toEqual(['index', 'electedTerm', 'banned', 'outage', 'restoring', 'staged']);
+  expect(omitted).toEqual(['index', 'electedTerm', 'banned', 'outage', 'serverWarning', 'restoring', 'staged']);
   expect(changedTables(harness)).toHaveLength(tables.length);
 });
 

@@ -4,12 +4,14 @@
  */
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { LeaderContext } from './context.ts';
+import type { LeaderContext } from '../leader/context.ts';
 
 /** How often the configuration is read while there is no heartbeat. */
 const idleMs = 60_000;
+/** How soon a heartbeat that was held back is considered again. */
+const heldMs = 1_000;
 
-export async function sendHeartbeats(leader: LeaderContext, signal: AbortSignal): Promise<void> {
+export async function sendHeartbeats(leader: LeaderContext, isWorking: () => boolean, signal: AbortSignal): Promise<void> {
   const { clock, logger, notify } = leader;
   let hasFailed = false;
   const send = async (url: string) => {
@@ -25,6 +27,10 @@ export async function sendHeartbeats(leader: LeaderContext, signal: AbortSignal)
   };
   while (!signal.aborted) {
     const heartbeat = notify.config()?.heartbeat ?? null;
+    if (heartbeat !== null && !isWorking()) {
+      await sleep(clock, heldMs, signal);
+      continue;
+    }
     // Not awaited: a slow response must not delay the next heartbeat.
     if (heartbeat !== null) void send(heartbeat.url);
     await sleep(clock, heartbeat?.intervalMs ?? idleMs, signal);

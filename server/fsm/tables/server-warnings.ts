@@ -1,0 +1,94 @@
+/** Warnings about the servers themselves. They are no checks, so they never affect service discovery. They are not restored. */
+import { z } from 'zod';
+import type { Change } from '../change.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { count, defineTable } from '../table.ts';
+
+const serverWarning = z.object({
+  kind: z.enum(['voter', 'disk', 'delivery', 'notify']),
+  /** Id of the server, or name of the receiver. Only one warning of a kind is open for it. */
+  subject: z.string(),
+  node: z.string(),
+  output: z.string(),
+  /** Of the event `server.warning`. */
+  offset: count,
+  /** Unix milliseconds. */
+  sinceMs: z.number(),
+  endedMs: z.number().nullable(),
+  /** `sent` is 0 at first, 1 after the warning was delivered, and 2 after its end was delivered. */
+  receivers: z.array(z.object({ name: z.string(), sent: count })).readonly(),
+});
+export type ServerWarning = Readonly<z.infer<typeof serverWarning>>;
+export type WarningDraft = Pick<ServerWarning, 'kind' | 'subject' | 'node' | 'output'> & {
+  readonly receivers: readonly string[];
+};
+
+export interface ServerWarningsState {
+  /** By offset, oldest first. One that has ended stays until all its receivers know that. */
+  serverWarnings: Map<number, ServerWarning>;
+}
+
+const endedMax = 50;
+
+export const serverWarningsTable = defineTable({
+  name: 'serverWarnings',
+  empty: (): ServerWarningsState => ({ serverWarnings: new Map() }),
+  records: {
+    serverWarning: {
+      schema: serverWarning,
+      isRestored: false,
+      save: ({ serverWarnings }) => serverWarnings.values(),
+      load: ({ serverWarnings }, row) => serverWarnings.set(row.offset, row),
+    },
+  },
+  commands: {
+    'warning.begin': { level: 1, version: 1, apply: applyBegin },
+    'warning.end': { level: 1, version: 1, apply: applyEnd },
+    'warning.sent': { level: 1, version: 1, apply: applySent },
+  },
+});
+
+export function openWarnings({ serverWarnings }: ServerWarningsState): ServerWarning[] {
+  return [...serverWarnings.values()].filter(({ endedMs }) => endedMs === null);
+}
+
+export function findOpenWarning(
+  state: ServerWarningsState,
+  { kind, subject }: Pick<ServerWarning, 'kind' | 'subject'>,
+): ServerWarning | undefined {
+  return openWarnings(state).find((open) => open.kind === kind && open.subject === subject);
+}
+
+function applyBegin(change: Change<ServerWarningsState>, { warning }: { warning: WarningDraft }): ApplyResult {
+  if (findOpenWarning(change.state, warning) !== undefined) return unchanged;
+  const { kind, subject, node, output } = warning;
+  const offset = change.emit({ Kind: 'server.warning', Node: node, Output: output });
+  const receivers = warning.receivers.map((name) => ({ name, sent: 0 }));
+  return put(change, { kind, subject, node, output, offset, sinceMs: change.timeMs, endedMs: null, receivers });
+}
+
+function applyEnd(change: Change<ServerWarningsState>, { offset }: { offset: number }): ApplyResult {
+  const row = change.state.serverWarnings.get(offset);
+  if (row?.endedMs !== null) return unchanged;
+  change.emit({ Kind: 'server.warning_ended', Node: row.node, Ref: offset });
+  return put(change, { ...row, endedMs: change.timeMs });
+}
+
+function applySent(
+  change: Change<ServerWarningsState>,
+  { offset, name, sent }: { offset: number; name: string; sent: number },
+): ApplyResult {
+  const row = change.state.serverWarnings.get(offset);
+  if (row === undefined) return unchanged;
+  const receivers = row.receivers.map((each) => (each.name === name ? { name, sent } : each));
+  return put(change, { ...row, receivers });
+}
+
+function put({ state: { serverWarnings } }: Change<ServerWarningsState>, row: ServerWarning): ApplyResult {
+  const isDone = row.endedMs !== null && row.receivers.every(({ sent }) => sent === 2);
+  if (isDone) serverWarnings.delete(row.offset);
+  else serverWarnings.set(row.offset, row);
+  const ended = [...serverWarnings.values()].filter(({ endedMs }) => endedMs !== null);
+  for (const { offset } of ended.slice(0, -endedMax)) serverWarnings.delete(offset);
+  return {};
+}

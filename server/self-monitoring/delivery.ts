@@ -1,0 +1,107 @@
+/**
+ * Chooses the server that sends to a receiver, and knows which receivers fail. The leader sends until two attempts in a row have failed.
+ * Then each further attempt is made by the next server, until one succeeds. It adds no attempts, so keys and order stay as they are.
+ */
+import { isExpected } from '../../proto/errors.ts';
+import { sleep } from '../../proto/notifier.ts';
+import type { ServerId } from '../../proto/raft.ts';
+import type { ReceiverConfig } from '../../proto/schema/notify/settings.ts';
+import type { LeaderContext } from '../leader/context.ts';
+import type { DeliveryResult, Notification, Receiver } from '../notify/notification.ts';
+import type { ProgressProbes } from './progress-probes.ts';
+import { relayMsMax } from './relay.ts';
+
+/** The attempts since the last success. Times are of the monotonic clock. */
+export interface ReceiverHealth {
+  /** The server that makes the next attempt. */
+  sender: ServerId;
+  /** Start of the first of them; null if there is none. */
+  sinceMs: number | null;
+  /** End of the last of them. */
+  lastMs: number;
+  failures: number;
+  readonly failedSenders: Set<ServerId>;
+  lastFailure: Exclude<DeliveryResult, { kind: 'delivered' }> | null;
+}
+
+/** Time for a request to reach another server. */
+const transitMs = 3_000;
+
+/** For one term. */
+export class Delivery {
+  readonly #leader: LeaderContext;
+  readonly #probes: ProgressProbes;
+  /** By receiver, from its first attempt on. */
+  readonly #health = new Map<string, ReceiverHealth>();
+
+  constructor(leader: LeaderContext, probes: ProgressProbes) {
+    this.#leader = leader;
+    this.#probes = probes;
+  }
+
+  get health(): ReadonlyMap<string, Readonly<ReceiverHealth>> {
+    return this.#health;
+  }
+
+  forget(receiver: string): void {
+    this.#health.delete(receiver);
+  }
+
+  /** The leader, then the other voters that work. */
+  senders(): ServerId[] {
+    const { id } = this.#leader;
+    const others = [...this.#probes.results].filter(([voter, { problem }]) => voter !== id && problem === '');
+    return [id, ...others.map(([voter]) => voter)];
+  }
+
+  async makeReceiver(config: ReceiverConfig): Promise<Receiver> {
+    const { id, clock, notify } = this.#leader;
+    const local = await notify.makeReceiver(config);
+    const send: Receiver['send'] = async (notification, signal) => {
+      const health = this.#health.get(config.name) ?? this.#reset(config.name, id);
+      health.sinceMs ??= clock.nowMs();
+      if (!this.senders().includes(health.sender)) health.sender = id;
+      const { sender } = health;
+      const result = await (sender === id ? local.send(notification, signal) : this.#relay(sender, config, notification, signal));
+      if (result.kind === 'delivered') this.#reset(config.name, sender);
+      else this.#noteFailure(health, sender, result);
+      return result;
+    };
+    return { ...local, send };
+  }
+
+  #reset(receiver: string, sender: ServerId): ReceiverHealth {
+    const lastMs = this.#leader.clock.nowMs();
+    const health = { sender, sinceMs: null, lastMs, failures: 0, failedSenders: new Set<ServerId>(), lastFailure: null };
+    this.#health.set(receiver, health);
+    return health;
+  }
+
+  #noteFailure(health: ReceiverHealth, sender: ServerId, result: NonNullable<ReceiverHealth['lastFailure']>): void {
+    health.failures += 1;
+    health.failedSenders.add(sender);
+    health.lastFailure = result;
+    health.lastMs = this.#leader.clock.nowMs();
+    // A rejection and `Retry-After` prove that this server reaches the receiver.
+    const isReached = result.kind === 'rejected' || result.afterMs !== undefined;
+    if (isReached || health.failures < 2 || health.sender !== sender) return;
+    const senders = this.senders();
+    health.sender = senders[(senders.indexOf(sender) + 1) % senders.length]!;
+  }
+
+  async #relay(sender: ServerId, config: ReceiverConfig, notification: Notification, signal: AbortSignal): Promise<DeliveryResult> {
+    const { clock, rpc, state } = this.#leader;
+    const startMs = clock.nowMs();
+    const startByMs = startMs + this.#probes.results.get(sender)!.clockOffsetMs + transitMs;
+    const timeoutMs = transitMs + relayMsMax(config);
+    try {
+      const params = { notification: { ...notification }, startByMs };
+      return await rpc(sender).call('notify.relay', params, { timeoutMs, signal });
+    } catch (error) {
+      if (!isExpected(error) && !signal.aborted) throw error;
+      // That server may still be sending, and the next notification must not arrive before this one.
+      await sleep(clock, Math.max(0, startMs + timeoutMs - clock.nowMs()), signal);
+      return { kind: 'retry', reason: `server ${state().catalog.nodeById(sender)?.name ?? sender} was asked to send it and did not answer` };
+    }
+  }
+}

@@ -1,0 +1,49 @@
+/** Tests the disk of a server. While the log is idle, nothing else would show that it hangs. */
+import { messageOf } from '../../proto/errors.ts';
+import type { Clock, Disk } from '../../proto/host.ts';
+import { afterRunning } from '../../proto/running-time.ts';
+import type { ProbeAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
+
+type Result = Pick<ProbeAnswer, 'problem' | 'space'>;
+
+export const diskTimeoutMs = 5_000;
+const hanging: Result = { problem: `a write to data_dir takes more than ${diskTimeoutMs / 1_000} s`, space: null };
+
+export class DiskProbe {
+  readonly #disk: Disk;
+  readonly #clock: Clock;
+  readonly #folder: string;
+  /** Stays until the write has ended, so that a disk that hangs gets only one. */
+  #pending: Promise<Result> | null = null;
+
+  constructor(disk: Disk, clock: Clock, folder: string) {
+    this.#disk = disk;
+    this.#clock = clock;
+    this.#folder = folder;
+  }
+
+  /** Resolves within `diskTimeoutMs`. Never rejects. */
+  run(): Promise<Result> {
+    this.#pending ??= new Promise((resolve) => {
+      const timer = afterRunning(this.#clock, diskTimeoutMs, () => resolve(hanging));
+      void this.#examine().then((result) => {
+        timer.cancel();
+        this.#pending = null;
+        resolve(result);
+      });
+    });
+    return this.#pending;
+  }
+
+  async #examine(): Promise<Result> {
+    // Not every file system reports its size.
+    const space = (await this.#disk.space?.(this.#folder).catch(() => null)) ?? null;
+    try {
+      const file = await this.#disk.open(`${this.#folder}/write-test`, { create: true, durable: true });
+      await file.write(0, new Uint8Array(1)).finally(() => file.close());
+      return { problem: '', space };
+    } catch (error) {
+      return { problem: `it cannot write to data_dir (${messageOf(error)})`, space };
+    }
+  }
+}

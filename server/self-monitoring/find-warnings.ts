@@ -1,0 +1,91 @@
+/** Decides which warnings about the servers apply. A new leader keeps an open warning until it has seen that its cause is gone. */
+import type { ServerId } from '../../proto/raft.ts';
+import { freeBytesMin } from '../../proto/store/free-space.ts';
+import { findOpenWarning, type WarningDraft } from '../fsm/tables/server-warnings.ts';
+import { memberWithId } from '../gossip-view.ts';
+import type { LeaderContext } from '../leader/context.ts';
+import { failureTolerance } from '../leader/server-health.ts';
+import type { NotifyTask } from '../notify/notify-task.ts';
+import type { Delivery } from './delivery.ts';
+import type { ProbeResult, ProgressProbes } from './progress-probes.ts';
+
+export interface MonitorContext {
+  readonly leader: LeaderContext;
+  readonly probes: ProgressProbes;
+  readonly delivery: Delivery;
+  readonly notifyTask: NotifyTask;
+}
+
+/** A restart is faster. */
+const voterDownMs = 90_000;
+/** After all servers have tried, and in any case. */
+const undeliveredMs = { min: 60_000, max: 90_000 };
+const notifyStuckMs = 45_000;
+/** A disk near its limit must not cause one warning after the other. */
+const diskRecoveryFactor = 1.25;
+
+export function findWarnings(context: MonitorContext): WarningDraft[] {
+  const { leader, probes } = context;
+  const names = leader.notify.config()?.receivers.map(({ name }) => name) ?? [];
+  return [
+    ...[...probes.results].flatMap(([id, result]) => [voterWarning(context, id, result), diskWarning(leader, id, result)]),
+    ...names.map((name) => deliveryWarning(context, name, names)),
+    notifyWarning(context),
+  ].filter((warning) => warning !== null);
+}
+
+function voterWarning({ leader, probes }: MonitorContext, id: ServerId, result: ProbeResult): WarningDraft | null {
+  const { isOpen, ...draft } = draftOf(leader, 'voter', id, id);
+  const applies = isOpen ? result.successes < 2 : result.problem !== '' && result.failingMs >= voterDownMs;
+  if (!applies) return null;
+  const member = memberWithId(leader.gossip, id, draft.node);
+  const reason = member?.exitReason ?? (member?.state === 'left' ? 'it was shut down' : result.problem);
+  const working = [...probes.results.values()].filter(({ problem }) => problem === '').length;
+  const tolerance = failureTolerance(probes.results.size, working);
+  const output = [
+    `Server ${draft.node} is a voter but does not work: ${reason}.`,
+    `${working} of ${probes.results.size} voters work, so ${tolerance} more ${tolerance === 1 ? 'server' : 'servers'} may fail without a loss of the quorum.`,
+    `Bring it back, or replace it and run \`rollcall operator raft remove-peer ${draft.node}\`.`,
+  ].join(' ');
+  return { ...draft, output };
+}
+
+function diskWarning(leader: LeaderContext, id: ServerId, { space }: ProbeResult): WarningDraft | null {
+  const { isOpen, ...draft } = draftOf(leader, 'disk', id, id);
+  if (space === null) return isOpen ? { ...draft, output: '' } : null;
+  if (space.freeBytes >= freeBytesMin(space) * (isOpen ? diskRecoveryFactor : 1)) return null;
+  const [free, total] = [space.freeBytes, space.totalBytes].map((bytes) => Math.floor(bytes / 2 ** 20));
+  const output = `Only ${free} of ${total} MiB are free for data_dir of server ${draft.node}. A server stops when its disk is full.`;
+  return { ...draft, output };
+}
+
+function deliveryWarning({ leader, delivery, notifyTask }: MonitorContext, name: string, all: readonly string[]): WarningDraft | null {
+  const { isOpen, ...draft } = draftOf(leader, 'delivery', name, leader.id);
+  const health = delivery.health.get(name);
+  if (health === undefined) return isOpen && notifyTask.mayHaveWaiting(name) ? { ...draft, output: '' } : null;
+  const { sinceMs, failedSenders, lastFailure } = health;
+  if (sinceMs === null) return null;
+  const haveAllTried = delivery.senders().every((id) => failedSenders.has(id));
+  if (!isOpen && leader.clock.nowMs() - sinceMs < undeliveredMs[haveAllTried ? 'min' : 'max']) return null;
+  // The reason is not named: it is the answer of the receiver, and reading it needs `operator:read`.
+  const output = `Notifications cannot be delivered to the receiver ${name}. \`rollcall notify status\` shows the reason.`;
+  // A receiver that has rejected one message may accept this one.
+  return { ...draft, output, receivers: all.filter((each) => each !== name || lastFailure?.kind === 'rejected') };
+}
+
+function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | null {
+  const { isOpen: _, ...draft } = draftOf(leader, 'notify', '', leader.id);
+  if (notifyTask.stalledMs < notifyStuckMs) return null;
+  const output = `The leader ${draft.node} records failures but does not notify them. See its log, and run \`rollcall operator raft transfer-leader\`.`;
+  return { ...draft, output };
+}
+
+function draftOf({ state, notify }: LeaderContext, kind: WarningDraft['kind'], subject: string, server: ServerId) {
+  return {
+    kind,
+    subject,
+    node: state().catalog.nodeById(server)?.name ?? server,
+    receivers: notify.config()?.onQuorumLoss ?? [],
+    isOpen: findOpenWarning(state(), { kind, subject }) !== undefined,
+  };
+}

@@ -1,0 +1,70 @@
+/**
+ * The part of self-monitoring that runs on the leader. When rollcall cannot record or deliver, a person must learn it within two minutes:
+ * by a notification if a server can send one, and otherwise because the heartbeat stops.
+ */
+import { every } from '../../proto/tasks.ts';
+import { plannedOf } from '../fsm/planned-suppression.ts';
+import { findOpenWarning, openWarnings, type WarningDraft } from '../fsm/tables/server-warnings.ts';
+import type { LeaderContext } from '../leader/context.ts';
+import type { NotifyTask } from '../notify/notify-task.ts';
+import { Delivery } from './delivery.ts';
+import { findWarnings, type MonitorContext } from './find-warnings.ts';
+import { sendHeartbeats } from './heartbeat.ts';
+import { ProgressProbes } from './progress-probes.ts';
+import { namesOf, WarningSender } from './warning-sender.ts';
+
+const intervalMs = 2_500;
+/** A failure of a receiver is forgotten when nothing has waited for it and nothing was tried for this time. */
+const forgetMs = 120_000;
+
+/** Runs until `signal` aborts at the end of the term. All notifications have to be sent through the result. */
+export function startLeaderMonitor(leader: LeaderContext, notifyTask: NotifyTask, signal: AbortSignal): Delivery {
+  const probes = new ProgressProbes(leader);
+  const delivery = new Delivery(leader, probes);
+  const sender = new WarningSender(leader, delivery, signal);
+  const context = { leader, probes, delivery, notifyTask };
+  void probes.run(signal);
+  void sendHeartbeats(leader, () => probes.hasProgress && canNotify(context), signal);
+  void every({ clock: leader.clock, signal, intervalMs }, async () => {
+    // Without progress the quorum alarm applies, and everything else would look broken too.
+    if (!probes.hasProgress) return;
+    forgetOldFailures(context);
+    await recordWarnings(leader, findWarnings(context));
+    sender.run();
+  });
+  return delivery;
+}
+
+async function recordWarnings(leader: LeaderContext, found: readonly WarningDraft[]): Promise<void> {
+  const { state, propose, logger } = leader;
+  for (const { kind, subject, offset } of openWarnings(state())) {
+    if (found.some((each) => each.kind === kind && each.subject === subject)) continue;
+    await propose({ kind: 'warning.end', v: 1, offset });
+  }
+  for (const warning of found) {
+    if (findOpenWarning(state(), warning) !== undefined || isPlanned(leader, warning)) continue;
+    await propose({ kind: 'warning.begin', v: 1, warning });
+    logger.warn(warning.output);
+  }
+}
+
+/** Work on the host of the leader must not hide that notifications fail. */
+function isPlanned({ state, clock }: LeaderContext, warning: WarningDraft): boolean {
+  const isAboutHost = warning.kind === 'voter' || warning.kind === 'disk';
+  return isAboutHost && plannedOf(state(), { ...namesOf(warning), labels: {} }, clock.wallMs()) !== null;
+}
+
+function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): void {
+  for (const [name, { lastMs, lastFailure }] of delivery.health) {
+    const isOld = lastFailure !== null && leader.clock.nowMs() - lastMs > forgetMs;
+    if (isOld && !notifyTask.mayHaveWaiting(name)) delivery.forget(name);
+  }
+}
+
+/** False while notifications are stuck, or while a receiver fails and no other one was told. */
+function canNotify(context: MonitorContext): boolean {
+  return findWarnings(context).every((warning) => {
+    if (warning.kind !== 'delivery') return warning.kind !== 'notify';
+    return findOpenWarning(context.leader.state(), warning)?.receivers.some(({ sent }) => sent > 0) ?? false;
+  });
+}

@@ -1,0 +1,106 @@
+/**
+ * The leader tests whether it could record an event, without writing to Raft. Having a leader does not prove that: Raft's heartbeats are
+ * small and need no disk. A round succeeds if
+ *
+ * - the leader and a majority of the voters have exchanged a large message and written to their disks, and
+ * - the entries that the log had at the last round are applied.
+ *
+ * The cluster makes progress from the second successful round in a row within one term.
+ */
+import { isExpected } from '../../proto/errors.ts';
+import type { DiskSpace } from '../../proto/host.ts';
+import type { ServerId } from '../../proto/raft.ts';
+import { every } from '../../proto/tasks.ts';
+import type { LeaderContext } from '../leader/context.ts';
+import { diskTimeoutMs } from './disk-probe.ts';
+
+export interface ProbeResult {
+  /** '' if the server works. */
+  readonly problem: string;
+  /** How long it has failed probes; 0 after two successes in a row, so that a restart loop does not count as a recovery. */
+  readonly failingMs: number;
+  /** Successful probes in a row. */
+  readonly successes: number;
+  readonly space: DiskSpace | null;
+  /** Its monotonic clock minus that of the leader. */
+  readonly clockOffsetMs: number;
+}
+
+const intervalMs = 5_000;
+const timeoutMs = diskTimeoutMs + 1_000;
+const roundMsMax = intervalMs + timeoutMs;
+/** More than a jumbo frame. */
+const padding = new Uint8Array(10_000);
+/** A leader whose own disk has failed for this time transfers its leadership. */
+const transferAfterMs = 15_000;
+
+/** For one term. */
+export class ProgressProbes {
+  readonly #leader: LeaderContext;
+  #results: ReadonlyMap<ServerId, ProbeResult> = new Map();
+  #rounds = 0;
+  #successes = 0;
+  #lastIndex = 0;
+  #endedMs: number;
+
+  constructor(leader: LeaderContext) {
+    this.#leader = leader;
+    this.#endedMs = leader.clock.nowMs();
+  }
+
+  /** Of the voters in the last round. */
+  get results(): ReadonlyMap<ServerId, ProbeResult> {
+    return this.#results;
+  }
+
+  get hasProgress(): boolean {
+    return this.#successes >= 2 && this.#leader.clock.nowMs() - this.#endedMs < 2 * roundMsMax;
+  }
+
+  run(signal: AbortSignal): Promise<void> {
+    return every({ clock: this.#leader.clock, signal, intervalMs, firstMs: 0 }, () => this.#round(signal));
+  }
+
+  async #round(signal: AbortSignal): Promise<void> {
+    const { id, clock, logger, raftStatus, transferLeadership } = this.#leader;
+    const { term, lastIndex, membership } = raftStatus();
+    const period = this.hasProgress ? `${term}-${this.#rounds - this.#successes}` : '';
+    const probes = membership.voters.map(async (voter) => [voter, await this.#probe(voter, period)] as const);
+    const answers = await Promise.all(probes);
+    if (signal.aborted) return;
+    // The time in which this process was paused does not count.
+    const elapsedMs = Math.min(clock.nowMs() - this.#endedMs, roundMsMax);
+    this.#results = new Map(answers.map(([voter, answer]) => [voter, nextResult(this.#results.get(voter), answer, elapsedMs)]));
+    const working = answers.filter(([, { problem }]) => problem === '').map(([voter]) => voter);
+    const hasMajority = working.length * 2 > answers.length;
+    const isSuccess = hasMajority && working.includes(id) && raftStatus().applied >= this.#lastIndex;
+    this.#successes = isSuccess ? this.#successes + 1 : 0;
+    this.#rounds += 1;
+    this.#lastIndex = lastIndex;
+    this.#endedMs = clock.nowMs();
+    const own = this.#results.get(id);
+    if (hasMajority && own?.problem && own.failingMs >= transferAfterMs) {
+      logger.warn(`this server transfers its leadership: ${own.problem}`);
+      await transferLeadership(working[0]!);
+    }
+  }
+
+  async #probe(voter: ServerId, period: string): Promise<Answer> {
+    const { id, clock, rpc, probeSelf } = this.#leader;
+    const params = { padding, period };
+    try {
+      const { problem, space, nowMs } = await (voter === id ? probeSelf(params) : rpc(voter).call('server.probe', params, { timeoutMs }));
+      return { problem, space, clockOffsetMs: nowMs - clock.nowMs() };
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      return { problem: 'it does not answer the leader', space: null, clockOffsetMs: 0 };
+    }
+  }
+}
+
+type Answer = Omit<ProbeResult, 'failingMs' | 'successes'>;
+
+function nextResult(before: ProbeResult | undefined, answer: Answer, elapsedMs: number): ProbeResult {
+  const successes = answer.problem === '' ? (before?.successes ?? 0) + 1 : 0;
+  return { ...answer, successes, failingMs: successes >= 2 ? 0 : (before?.failingMs ?? 0) + elapsedMs };
+}

@@ -1,0 +1,188 @@
+/**
+ * Notifies the receivers in `on_quorum_loss` when the cluster has made no progress for a minute (see `progress-probes.ts`). Nothing can
+ * be written to Raft then. So the servers take turns in the order of their ids, and each asks the others what they have delivered.
+ */
+import { isExpected, messageOf } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
+import type { Logger } from '../../proto/logger.ts';
+import { sleep } from '../../proto/notifier.ts';
+import type { ServerId } from '../../proto/raft.ts';
+import type { Rpc } from '../../proto/rpc.ts';
+import { isReachable } from '../../proto/schema/member-report.ts';
+import type { ProgressAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
+import { every } from '../../proto/tasks.ts';
+import type { Consensus } from '../consensus/consensus.ts';
+import type { GossipView } from '../gossip-view.ts';
+import type { NotifyPorts } from '../notify/notify-task.ts';
+import type { Notice } from '../notify/records.ts';
+import { notificationOf } from '../notify/text/render.ts';
+
+export interface QuorumAlarmOptions {
+  readonly id: ServerId;
+  readonly notify: NotifyPorts;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly consensus: Consensus;
+  readonly gossip: Pick<GossipView, 'members'>;
+  rpc(server: ServerId): Rpc;
+}
+
+type Loss = Pick<Notice, 'incident' | 'alerts' | 'total' | 'createdMs' | 'context'>;
+type Kind = 'quorum_lost' | 'quorum_back';
+
+const checkMs = 2_500;
+/** Longer than the time between two probes. */
+const askAfterMs = 15_000;
+const alarmAfterMs = 60_000;
+/** Until the next server sends what is still missing. */
+const turnMs = 10_000;
+const retryMs = 15_000;
+/** The process has five seconds to stop. */
+const exitMsMax = 2_500;
+
+export class QuorumAlarm {
+  readonly #options: QuorumAlarmOptions;
+  readonly #stopped = new AbortController();
+  #progress: { readonly period: string; readonly atMs: number } | null = null;
+  #stalledMs = 0;
+  #checkedMs = 0;
+  /** Names of the receivers that were notified of this loss. */
+  readonly #notified = new Set<string>();
+  readonly #notifiedByOthers = new Set<string>();
+  readonly #sending = new Set<string>();
+  #loss: Loss | null = null;
+  #lastPeriod = '';
+
+  constructor(options: QuorumAlarmOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const { clock } = this.#options;
+    this.#checkedMs = clock.nowMs();
+    void every({ clock, signal: this.#stopped.signal, intervalMs: checkMs }, () => this.#check());
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+  }
+
+  /** `period` is the same on all servers, and so is the key of the notification about its end. */
+  noteProgress(period: string): void {
+    this.#progress = { period, atMs: this.#options.clock.nowMs() };
+  }
+
+  report(): ProgressAnswer {
+    const ageMs = this.#progress && this.#options.clock.nowMs() - this.#progress.atMs;
+    return { ageMs, notified: [...this.#notified] };
+  }
+
+  /**
+   * This server exits because of an error. If it is the last one, nobody could send the alarm in a minute, so it does that now. In a
+   * restart loop only the first process has seen progress, and the others send nothing.
+   */
+  async beforeExit(): Promise<void> {
+    const { clock, notify } = this.#options;
+    if (this.#progress === null || this.#otherServers().length > 0) return;
+    this.#loss ??= this.#describe('The last server has stopped because of an error. The end of this problem will not be notified.');
+    const names = notify.config()?.onQuorumLoss.filter((name) => !this.#isNotified(name)) ?? [];
+    const sent = Promise.all(names.map((name) => this.#send(name, 'quorum_lost')));
+    await Promise.race([sent, sleep(clock, exitMsMax, this.#stopped.signal)]);
+  }
+
+  async #check(): Promise<void> {
+    const { id, clock, notify } = this.#options;
+    // Does not count the time in which this process was paused.
+    this.#stalledMs += Math.min(clock.nowMs() - this.#checkedMs, 3 * checkMs);
+    this.#checkedMs = clock.nowMs();
+    this.#stalledMs = Math.min(this.#stalledMs, this.report().ageMs ?? Number.POSITIVE_INFINITY);
+    const names = notify.config()?.onQuorumLoss ?? [];
+    const others = this.#stalledMs >= askAfterMs && names.length > 0 ? this.#otherServers() : [];
+    await Promise.all(others.map((other) => this.#ask(other)));
+    if (this.#stalledMs < askAfterMs) {
+      this.#notifiedByOthers.clear();
+      for (const name of this.#notified) void this.#send(name, 'quorum_back');
+      if (this.#sending.size === 0) this.#loss = null;
+    } else if (this.#stalledMs >= alarmAfterMs + turnMs * others.filter((other) => other < id).length) {
+      for (const name of names) if (!this.#isNotified(name)) void this.#send(name, 'quorum_lost');
+    }
+  }
+
+  #isNotified(name: string): boolean {
+    return this.#notified.has(name) || this.#notifiedByOthers.has(name);
+  }
+
+  /** A server that only lacks its own connection to the leader learns here that the cluster works. */
+  async #ask(server: ServerId): Promise<void> {
+    try {
+      const { ageMs, notified } = await this.#options.rpc(server).call('server.progress', {}, { timeoutMs: checkMs });
+      if (ageMs !== null) this.#stalledMs = Math.min(this.#stalledMs, ageMs);
+      for (const name of notified) this.#notifiedByOthers.add(name);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+    }
+  }
+
+  /** The other voters that are alive in gossip. Any member can claim to be a server, which must not delay the alarm. */
+  #otherServers(): ServerId[] {
+    const { id, gossip, consensus } = this.#options;
+    const alive = new Set(gossip.members().filter(isReachable).map((member) => member.id));
+    return consensus.raftNode.status().membership.voters.filter((voter) => voter !== id && alive.has(voter));
+  }
+
+  /** The servers that are down are the usual cause. */
+  #describe(cause?: string): Loss {
+    const { gossip, consensus, clock } = this.#options;
+    const createdMs = clock.wallMs();
+    const alerts = gossip
+      .members()
+      .filter((member) => member.server !== null && !isReachable(member))
+      .map((member) => ({
+        node: member.name,
+        service: '',
+        check: '',
+        name: '',
+        status: member.state,
+        output: member.exitReason ?? '',
+        offset: 0,
+        sinceMs: Math.min(member.sinceMs, createdMs),
+        resolvedMs: null,
+        labels: { datacenter: member.datacenter },
+      }));
+    const period = this.#progress?.period ?? `${consensus.fsm.state.electedTerm}`;
+    // A server that is cut off twice must not repeat a key.
+    const incident = period === this.#lastPeriod ? `quorum-${period}-${Math.round(createdMs)}` : `quorum-${period}`;
+    this.#lastPeriod = period;
+    const advice = 'All servers are alive in gossip. Check their disks, and the firewall and the MTU between their RPC ports.';
+    const context = cause ?? (alerts.length === 0 ? advice : '');
+    return { incident, alerts, total: alerts.length, createdMs, context };
+  }
+
+  /** Never rejects. A receiver that fails does not delay the others. */
+  async #send(name: string, kind: Kind): Promise<void> {
+    const { clock, logger } = this.#options;
+    if (this.#sending.has(name)) return;
+    this.#sending.add(name);
+    const failure = await this.#attempt(name, kind).catch(messageOf);
+    if (failure !== null) {
+      logger.warn(`${name} was not notified of the quorum: ${failure}`);
+      await sleep(clock, retryMs, this.#stopped.signal);
+    } else if (kind === 'quorum_lost') this.#notified.add(name);
+    else this.#notified.delete(name);
+    this.#sending.delete(name);
+  }
+
+  /** Resolves with the reason for another attempt, or with null. */
+  async #attempt(name: string, kind: Kind): Promise<string | null> {
+    const { notify, consensus } = this.#options;
+    const config = notify.config();
+    const found = config?.receivers.find((receiver) => receiver.name === name);
+    if (config === null || found === undefined) return null;
+    this.#loss ??= this.#describe();
+    const common = { ...this.#loss, sequence: 0, receiver: name, lane: '', kind, severity: 'critical' as const };
+    const notice = kind === 'quorum_lost' ? { ...common, number: 1 } : { ...common, number: 2, context: '' };
+    const notification = notificationOf(notice, config, { logId: consensus.identity.logId, linkKey: '' });
+    const result = await (await notify.makeReceiver(found)).send(notification, this.#stopped.signal);
+    return result.kind === 'retry' ? result.reason : null;
+  }
+}

@@ -1,0 +1,34 @@
+/** The part of self-monitoring that runs on every server, with or without a leader. */
+import { dirname } from 'node:path';
+import type { Disk } from '../../proto/host.ts';
+import type { ParamsOf } from '../../proto/rpc.ts';
+import type { ProbeAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
+import type { ServerFolder } from '../host.ts';
+import { DiskProbe } from './disk-probe.ts';
+import { QuorumAlarm, type QuorumAlarmOptions } from './quorum-alarm.ts';
+
+export interface ServerMonitorOptions extends QuorumAlarmOptions {
+  readonly disk: Disk;
+  readonly folder: ServerFolder;
+}
+
+export class ServerMonitor {
+  readonly alarm: QuorumAlarm;
+  readonly #options: ServerMonitorOptions;
+  readonly #disk: DiskProbe;
+
+  constructor(options: ServerMonitorOptions) {
+    this.#options = options;
+    this.#disk = new DiskProbe(options.disk, options.clock, dirname(options.folder.part('raft')));
+    this.alarm = new QuorumAlarm(options);
+  }
+
+  /** Answers a probe of the leader. */
+  async probe({ padding, period }: ParamsOf<'server.probe'>): Promise<ProbeAnswer> {
+    const { clock, consensus } = this.#options;
+    if (period !== '') this.alarm.noteProgress(period);
+    const { problem, space } = await this.#disk.run();
+    const ofRaft = consensus.isDamaged ? 'its Raft log is corrupt' : consensus.raftNode.halted?.message;
+    return { padding, problem: ofRaft ?? problem, space, nowMs: clock.nowMs() };
+  }
+}

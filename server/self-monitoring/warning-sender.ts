@@ -1,0 +1,103 @@
+/** Delivers the warnings about the servers. It uses neither the routes nor the task of notifications, whose failure it has to report. */
+import { isExpected, messageOf } from '../../proto/errors.ts';
+import { sleep } from '../../proto/notifier.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
+import type { ServerWarning } from '../fsm/tables/server-warnings.ts';
+import type { LeaderContext } from '../leader/context.ts';
+import type { Alert, Notification } from '../notify/notification.ts';
+import { notificationOf } from '../notify/text/render.ts';
+import type { Delivery } from './delivery.ts';
+
+const retryMs = 5_000;
+const rejectedRetryMs = 60_000;
+
+/** What silences match, and what the title says. */
+export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'node' | 'subject'>) {
+  const names = { voter: 'Raft voter', disk: 'Free space of data_dir', delivery: `Delivery to ${subject}`, notify: 'Notifications' };
+  return { node, service: '', check: `_server_${kind}`, name: names[kind] };
+}
+
+/** For one term. */
+export class WarningSender {
+  readonly #leader: LeaderContext;
+  readonly #delivery: Delivery;
+  readonly #signal: AbortSignal;
+  /** Receivers with a request in progress, or with a pause after one. */
+  readonly #busy = new Set<string>();
+  /** When the open warnings are next sent again to a receiver; see `Receiver.refreshMs`. */
+  readonly #refreshAtMs = new Map<string, number>();
+
+  constructor(leader: LeaderContext, delivery: Delivery, signal: AbortSignal) {
+    this.#leader = leader;
+    this.#delivery = delivery;
+    this.#signal = signal;
+  }
+
+  /** Starts to send what is due. */
+  run(): void {
+    const { state, notify, logger } = this.#leader;
+    const config = notify.config();
+    if (config === null || state().serverWarnings.size === 0) return;
+    for (const receiver of config.receivers) {
+      const { name } = receiver;
+      if (this.#busy.has(name)) continue;
+      this.#busy.add(name);
+      this.#sendAll(config, receiver)
+        .catch((error: unknown) => {
+          if (!isExpected(error)) logger.error(`cannot send warnings to ${name}: ${messageOf(error)}`);
+        })
+        .finally(() => this.#busy.delete(name));
+    }
+  }
+
+  async #sendAll(config: NotifyConfig, settings: NotifyConfig['receivers'][number]): Promise<void> {
+    const { state, clock, propose } = this.#leader;
+    const { name } = settings;
+    const receiver = await this.#delivery.makeReceiver(settings);
+    const isRefreshDue = receiver.refreshMs !== undefined && clock.nowMs() >= (this.#refreshAtMs.get(name) ?? 0);
+    if (isRefreshDue) this.#refreshAtMs.set(name, clock.nowMs() + receiver.refreshMs!);
+    let pauseMs = 0;
+    for (const warning of [...state().serverWarnings.values()]) {
+      const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
+      const isOpen = warning.endedMs === null;
+      if (sent === 2 || (sent === 1 && isOpen && !isRefreshDue) || this.#signal.aborted) continue;
+      const number = isOpen ? 1 : sent + 1;
+      const result = await receiver.send(this.#notificationOf(warning, name, number, config), this.#signal);
+      if (result.kind === 'retry') return sleep(clock, result.afterMs ?? retryMs, this.#signal);
+      if (result.kind === 'rejected' && isOpen) pauseMs = rejectedRetryMs;
+      else if (number > sent && !this.#signal.aborted) await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: number });
+    }
+    await sleep(clock, pauseMs, this.#signal);
+  }
+
+  /** Number 1 is the warning, number 2 its end. */
+  #notificationOf(warning: ServerWarning, receiver: string, number: number, config: NotifyConfig): Notification {
+    const { events: { logId }, datacenter } = this.#leader;
+    const { offset, sinceMs } = warning;
+    const isEnd = number === 2;
+    // With these two, failures are already going unnoticed.
+    const severity = warning.kind === 'delivery' || warning.kind === 'notify' ? 'critical' : 'warning';
+    const alert: Alert = {
+      ...namesOf(warning),
+      status: isEnd ? 'passing' : severity,
+      output: isEnd ? '' : warning.output,
+      sinceMs,
+      resolvedMs: isEnd ? warning.endedMs : null,
+      labels: { datacenter },
+      offset,
+    };
+    const notice = {
+      sequence: 0,
+      lane: '',
+      receiver,
+      incident: `${logId.slice(0, 8)}-${offset}`,
+      number,
+      kind: isEnd ? 'resolved' : 'firing',
+      severity,
+      alerts: [alert],
+      total: 1,
+      createdMs: alert.resolvedMs ?? sinceMs,
+    } as const;
+    return notificationOf(notice, config, { logId, linkKey: '', path: '/ui/events' });
+  }
+}
