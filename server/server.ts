@@ -27,10 +27,10 @@ import { type GossipView, memberWithId } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import { LeaderTasks, type LeaderTasksLimits } from './leader/leader-tasks.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
-import { ServerMonitor } from './self-monitoring/server-monitor.ts';
 import type { SoftState } from './raft/ready.ts';
 import { makeHandlers } from './rpc/dispatch.ts';
 import { localRpc } from './rpc/in-process.ts';
+import { ServerMonitor } from './self-monitoring/server-monitor.ts';
 
 export type { ServerFolder, ServerLinks, ServerTransport, TransportHost } from './host.ts';
 

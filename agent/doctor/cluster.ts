@@ -49,9 +49,24 @@ export async function examineServers({
       : '';
     return [critical(`The last update of the catalog failed: ${syncError}.`, advice)];
   }
+  // Without `operator:read` the warnings are left out.
+  const listed = await rpc.call('server.list', { stale: true }, { timeoutMs }).catch(() => null);
+  const warnings = listed?.servers.flatMap((server) => server.warnings ?? []) ?? [];
   const leader = `The leader is ${status.leaderName}`;
   return [
     failed === '' ? passing(`${leader}.`) : warning(`${leader}, but not all servers are alive.`, restart),
+    ...warnings.map((text) => warning(text, '')),
+  ];
+}
+
+export async function examineHeartbeat({ server, notify }: AgentConfig): Promise<Result[]> {
+  if (!server) return [skipped('Only servers send the heartbeat.')];
+  if (notify?.heartbeat) return [passing('A heartbeat is configured.')];
+  return [
+    warning(
+      'No heartbeat is configured: nobody is told when all servers are down or cannot reach any receiver.',
+      'Set notify.heartbeat.url on every server, for example to a check of healthchecks.io.',
+    ),
   ];
 }
 

@@ -4,7 +4,7 @@ import type { AgentConfig } from '../config/agent-config.ts';
 import { loadKeyring } from '../gossip-runtime/keyring-file.ts';
 import { RealDisk } from '../host/disk.ts';
 import { examineCertificates } from './certificates.ts';
-import { examineClock, examineKeys, examineServers, type RunningAgent } from './cluster.ts';
+import { examineClock, examineHeartbeat, examineKeys, examineServers, type RunningAgent } from './cluster.ts';
 import { examineDns, resolveJoinAddresses } from './dns.ts';
 import { type Diagnosis, type Finding, type Result, skipped, warning } from './finding.ts';
 import { examineNetwork } from './network.ts';
@@ -29,6 +29,7 @@ export async function diagnose(config: AgentConfig, agent: RunningAgent | null):
     clock: agent === null ? Promise.resolve([skipped('Needs a running agent.')]) : examineClock(agent),
     keys: examineKeys(config, agent),
     certificates: examineCertificates(config),
+    heartbeat: examineHeartbeat(config),
     rights: examineRights(config),
     disk: examineDisk(config),
     descriptors: examineDescriptors(config),

@@ -4,9 +4,9 @@ import { readdirSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { openFilesMax } from '../../proto/open-files.ts';
+import { freeBytesMin } from '../../proto/store/free-space.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { RealDisk } from '../host/disk.ts';
-import { freeBytesMin } from '../../proto/store/free-space.ts';
 import { codeOf, critical, orPassing, passing, type Result, skipped, warning } from './finding.ts';
 import { existingFolder } from './rights.ts';
 

@@ -30,7 +30,10 @@ export class RunningParts {
   }
 
   async #stop(failure: unknown): Promise<void> {
-    const reports = failure === null || isIdentityConflict(failure) ? [] : this.#failureReports.map((report) => () => report(failure));
+    const reports =
+      failure === null || isIdentityConflict(failure)
+        ? []
+        : this.#failureReports.map((report) => () => report(failure));
     for (const stop of [...reports, ...this.#stops.reverse()]) {
       try {
         await stop();

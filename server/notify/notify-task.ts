@@ -92,8 +92,8 @@ export class NotifyTask {
     try {
       const receivers = await Promise.all(config.receivers.map((each) => delivery.makeReceiver(each)));
       await run.run(new Map(receivers.map((receiver) => [receiver.name, receiver])), () => {
- this.#passedMs = clock.nowMs();
-});
+        this.#passedMs = clock.nowMs();
+      });
     } catch (error) {
       const stack = error instanceof Error ? error.stack : undefined;
       if (!isExpected(error)) logger.error(`notifications have stopped: ${messageOf(error)}`, { stack });

@@ -1,6 +1,6 @@
 /**
- * Chooses the server that sends to a receiver, and knows which receivers fail. The leader sends until two attempts in a row have failed.
- * Then each further attempt is made by the next server, until one succeeds. It adds no attempts, so keys and order stay as they are.
+ * Chooses the server that sends to a receiver, and knows which receivers fail. The leader begins. When an error repeats, or after three
+ * failures, it is the turn of the next server. It adds no attempts, so keys and order stay as they are.
  */
 import { isExpected } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
@@ -19,11 +19,13 @@ export interface ReceiverHealth {
   sinceMs: number | null;
   /** End of the last of them. */
   lastMs: number;
+  /** Of `sender`, in this turn. */
   failures: number;
   readonly failedSenders: Set<ServerId>;
   lastFailure: Exclude<DeliveryResult, { kind: 'delivered' }> | null;
 }
 
+const failuresMax = 3;
 /** Time for a request to reach another server. */
 const transitMs = 3_000;
 
@@ -62,7 +64,9 @@ export class Delivery {
       health.sinceMs ??= clock.nowMs();
       if (!this.senders().includes(health.sender)) health.sender = id;
       const { sender } = health;
-      const result = await (sender === id ? local.send(notification, signal) : this.#relay(sender, config, notification, signal));
+      const result = await (sender === id
+        ? local.send(notification, signal)
+        : this.#relay(sender, config, notification, signal));
       if (result.kind === 'delivered') this.#reset(config.name, sender);
       else this.#noteFailure(health, sender, result);
       return result;
@@ -72,24 +76,44 @@ export class Delivery {
 
   #reset(receiver: string, sender: ServerId): ReceiverHealth {
     const lastMs = this.#leader.clock.nowMs();
-    const health = { sender, sinceMs: null, lastMs, failures: 0, failedSenders: new Set<ServerId>(), lastFailure: null };
+    const health = {
+      sender,
+      sinceMs: null,
+      lastMs,
+      failures: 0,
+      failedSenders: new Set<ServerId>(),
+      lastFailure: null,
+    };
     this.#health.set(receiver, health);
     return health;
   }
 
-  #noteFailure(health: ReceiverHealth, sender: ServerId, result: NonNullable<ReceiverHealth['lastFailure']>): void {
-    health.failures += 1;
+  #noteFailure(
+    health: ReceiverHealth,
+    sender: ServerId,
+    result: NonNullable<ReceiverHealth['lastFailure']>,
+  ): void {
+    // Another error may mean that this server gets further than the last one.
+    const isRepeated = result.reason === health.lastFailure?.reason;
     health.failedSenders.add(sender);
     health.lastFailure = result;
     health.lastMs = this.#leader.clock.nowMs();
     // A rejection and `Retry-After` prove that this server reaches the receiver.
     const isReached = result.kind === 'rejected' || result.afterMs !== undefined;
-    if (isReached || health.failures < 2 || health.sender !== sender) return;
+    if (isReached || health.sender !== sender) return;
+    health.failures += 1;
+    if (!isRepeated && health.failures < failuresMax) return;
+    health.failures = 0;
     const senders = this.senders();
     health.sender = senders[(senders.indexOf(sender) + 1) % senders.length]!;
   }
 
-  async #relay(sender: ServerId, config: ReceiverConfig, notification: Notification, signal: AbortSignal): Promise<DeliveryResult> {
+  async #relay(
+    sender: ServerId,
+    config: ReceiverConfig,
+    notification: Notification,
+    signal: AbortSignal,
+  ): Promise<DeliveryResult> {
     const { clock, rpc, state } = this.#leader;
     const startMs = clock.nowMs();
     const startByMs = startMs + this.#probes.results.get(sender)!.clockOffsetMs + transitMs;
@@ -101,7 +125,10 @@ export class Delivery {
       if (!isExpected(error) && !signal.aborted) throw error;
       // That server may still be sending, and the next notification must not arrive before this one.
       await sleep(clock, Math.max(0, startMs + timeoutMs - clock.nowMs()), signal);
-      return { kind: 'retry', reason: `server ${state().catalog.nodeById(sender)?.name ?? sender} was asked to send it and did not answer` };
+      return {
+        kind: 'retry',
+        reason: `server ${state().catalog.nodeById(sender)?.name ?? sender} was asked to send it and did not answer`,
+      };
     }
   }
 }

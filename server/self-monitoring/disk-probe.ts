@@ -7,7 +7,10 @@ import type { ProbeAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
 type Result = Pick<ProbeAnswer, 'problem' | 'space'>;
 
 export const diskTimeoutMs = 5_000;
-const hanging: Result = { problem: `a write to data_dir takes more than ${diskTimeoutMs / 1_000} s`, space: null };
+const hanging: Result = {
+  problem: `a write to data_dir takes more than ${diskTimeoutMs / 1_000} s`,
+  space: null,
+};
 
 export class DiskProbe {
   readonly #disk: Disk;

@@ -28,13 +28,20 @@ export function findWarnings(context: MonitorContext): WarningDraft[] {
   const { leader, probes } = context;
   const names = leader.notify.config()?.receivers.map(({ name }) => name) ?? [];
   return [
-    ...[...probes.results].flatMap(([id, result]) => [voterWarning(context, id, result), diskWarning(leader, id, result)]),
+    ...[...probes.results].flatMap(([id, result]) => [
+      voterWarning(context, id, result),
+      diskWarning(leader, id, result),
+    ]),
     ...names.map((name) => deliveryWarning(context, name, names)),
     notifyWarning(context),
   ].filter((warning) => warning !== null);
 }
 
-function voterWarning({ leader, probes }: MonitorContext, id: ServerId, result: ProbeResult): WarningDraft | null {
+function voterWarning(
+  { leader, probes }: MonitorContext,
+  id: ServerId,
+  result: ProbeResult,
+): WarningDraft | null {
   const { isOpen, ...draft } = draftOf(leader, 'voter', id, id);
   const applies = isOpen ? result.successes < 2 : result.problem !== '' && result.failingMs >= voterDownMs;
   if (!applies) return null;
@@ -59,10 +66,15 @@ function diskWarning(leader: LeaderContext, id: ServerId, { space }: ProbeResult
   return { ...draft, output };
 }
 
-function deliveryWarning({ leader, delivery, notifyTask }: MonitorContext, name: string, all: readonly string[]): WarningDraft | null {
+function deliveryWarning(
+  { leader, delivery, notifyTask }: MonitorContext,
+  name: string,
+  all: readonly string[],
+): WarningDraft | null {
   const { isOpen, ...draft } = draftOf(leader, 'delivery', name, leader.id);
   const health = delivery.health.get(name);
-  if (health === undefined) return isOpen && notifyTask.mayHaveWaiting(name) ? { ...draft, output: '' } : null;
+  if (health === undefined)
+    return isOpen && notifyTask.mayHaveWaiting(name) ? { ...draft, output: '' } : null;
   const { sinceMs, failedSenders, lastFailure } = health;
   if (sinceMs === null) return null;
   const haveAllTried = delivery.senders().every((id) => failedSenders.has(id));
@@ -70,7 +82,11 @@ function deliveryWarning({ leader, delivery, notifyTask }: MonitorContext, name:
   // The reason is not named: it is the answer of the receiver, and reading it needs `operator:read`.
   const output = `Notifications cannot be delivered to the receiver ${name}. \`rollcall notify status\` shows the reason.`;
   // A receiver that has rejected one message may accept this one.
-  return { ...draft, output, receivers: all.filter((each) => each !== name || lastFailure?.kind === 'rejected') };
+  return {
+    ...draft,
+    output,
+    receivers: all.filter((each) => each !== name || lastFailure?.kind === 'rejected'),
+  };
 }
 
 function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | null {
@@ -80,7 +96,12 @@ function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | n
   return { ...draft, output };
 }
 
-function draftOf({ state, notify }: LeaderContext, kind: WarningDraft['kind'], subject: string, server: ServerId) {
+function draftOf(
+  { state, notify }: LeaderContext,
+  kind: WarningDraft['kind'],
+  subject: string,
+  server: ServerId,
+) {
   return {
     kind,
     subject,

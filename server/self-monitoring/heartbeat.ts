@@ -11,7 +11,11 @@ const idleMs = 60_000;
 /** How soon a heartbeat that was held back is considered again. */
 const heldMs = 1_000;
 
-export async function sendHeartbeats(leader: LeaderContext, isWorking: () => boolean, signal: AbortSignal): Promise<void> {
+export async function sendHeartbeats(
+  leader: LeaderContext,
+  isWorking: () => boolean,
+  signal: AbortSignal,
+): Promise<void> {
   const { clock, logger, notify } = leader;
   let hasFailed = false;
   const send = async (url: string) => {

@@ -18,7 +18,11 @@ const intervalMs = 2_500;
 const forgetMs = 120_000;
 
 /** Runs until `signal` aborts at the end of the term. All notifications have to be sent through the result. */
-export function startLeaderMonitor(leader: LeaderContext, notifyTask: NotifyTask, signal: AbortSignal): Delivery {
+export function startLeaderMonitor(
+  leader: LeaderContext,
+  notifyTask: NotifyTask,
+  signal: AbortSignal,
+): Delivery {
   const probes = new ProgressProbes(leader);
   const delivery = new Delivery(leader, probes);
   const sender = new WarningSender(leader, delivery, signal);

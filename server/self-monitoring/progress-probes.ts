@@ -70,7 +70,9 @@ export class ProgressProbes {
     if (signal.aborted) return;
     // The time in which this process was paused does not count.
     const elapsedMs = Math.min(clock.nowMs() - this.#endedMs, roundMsMax);
-    this.#results = new Map(answers.map(([voter, answer]) => [voter, nextResult(this.#results.get(voter), answer, elapsedMs)]));
+    this.#results = new Map(
+      answers.map(([voter, answer]) => [voter, nextResult(this.#results.get(voter), answer, elapsedMs)]),
+    );
     const working = answers.filter(([, { problem }]) => problem === '').map(([voter]) => voter);
     const hasMajority = working.length * 2 > answers.length;
     const isSuccess = hasMajority && working.includes(id) && raftStatus().applied >= this.#lastIndex;
@@ -89,7 +91,9 @@ export class ProgressProbes {
     const { id, clock, rpc, probeSelf } = this.#leader;
     const params = { padding, period };
     try {
-      const { problem, space, nowMs } = await (voter === id ? probeSelf(params) : rpc(voter).call('server.probe', params, { timeoutMs }));
+      const { problem, space, nowMs } = await (voter === id
+        ? probeSelf(params)
+        : rpc(voter).call('server.probe', params, { timeoutMs }));
       return { problem, space, clockOffsetMs: nowMs - clock.nowMs() };
     } catch (error) {
       if (!isExpected(error)) throw error;

@@ -84,7 +84,9 @@ export class QuorumAlarm {
   async beforeExit(): Promise<void> {
     const { clock, notify } = this.#options;
     if (this.#progress === null || this.#otherServers().length > 0) return;
-    this.#loss ??= this.#describe('The last server has stopped because of an error. The end of this problem will not be notified.');
+    this.#loss ??= this.#describe(
+      'The last server has stopped because of an error. The end of this problem will not be notified.',
+    );
     const names = notify.config()?.onQuorumLoss.filter((name) => !this.#isNotified(name)) ?? [];
     const sent = Promise.all(names.map((name) => this.#send(name, 'quorum_lost')));
     await Promise.race([sent, sleep(clock, exitMsMax, this.#stopped.signal)]);
@@ -115,7 +117,9 @@ export class QuorumAlarm {
   /** A server that only lacks its own connection to the leader learns here that the cluster works. */
   async #ask(server: ServerId): Promise<void> {
     try {
-      const { ageMs, notified } = await this.#options.rpc(server).call('server.progress', {}, { timeoutMs: checkMs });
+      const { ageMs, notified } = await this.#options
+        .rpc(server)
+        .call('server.progress', {}, { timeoutMs: checkMs });
       if (ageMs !== null) this.#stalledMs = Math.min(this.#stalledMs, ageMs);
       for (const name of notified) this.#notifiedByOthers.add(name);
     } catch (error) {
@@ -126,7 +130,12 @@ export class QuorumAlarm {
   /** The other voters that are alive in gossip. Any member can claim to be a server, which must not delay the alarm. */
   #otherServers(): ServerId[] {
     const { id, gossip, consensus } = this.#options;
-    const alive = new Set(gossip.members().filter(isReachable).map((member) => member.id));
+    const alive = new Set(
+      gossip
+        .members()
+        .filter(isReachable)
+        .map((member) => member.id),
+    );
     return consensus.raftNode.status().membership.voters.filter((voter) => voter !== id && alive.has(voter));
   }
 
@@ -151,9 +160,11 @@ export class QuorumAlarm {
       }));
     const period = this.#progress?.period ?? `${consensus.fsm.state.electedTerm}`;
     // A server that is cut off twice must not repeat a key.
-    const incident = period === this.#lastPeriod ? `quorum-${period}-${Math.round(createdMs)}` : `quorum-${period}`;
+    const incident =
+      period === this.#lastPeriod ? `quorum-${period}-${Math.round(createdMs)}` : `quorum-${period}`;
     this.#lastPeriod = period;
-    const advice = 'All servers are alive in gossip. Check their disks, and the firewall and the MTU between their RPC ports.';
+    const advice =
+      'All servers are alive in gossip. Check their disks, and the firewall and the MTU between their RPC ports.';
     const context = cause ?? (alerts.length === 0 ? advice : '');
     return { incident, alerts, total: alerts.length, createdMs, context };
   }
@@ -179,7 +190,14 @@ export class QuorumAlarm {
     const found = config?.receivers.find((receiver) => receiver.name === name);
     if (config === null || found === undefined) return null;
     this.#loss ??= this.#describe();
-    const common = { ...this.#loss, sequence: 0, receiver: name, lane: '', kind, severity: 'critical' as const };
+    const common = {
+      ...this.#loss,
+      sequence: 0,
+      receiver: name,
+      lane: '',
+      kind,
+      severity: 'critical' as const,
+    };
     const notice = kind === 'quorum_lost' ? { ...common, number: 1 } : { ...common, number: 2, context: '' };
     const notification = notificationOf(notice, config, { logId: consensus.identity.logId, linkKey: '' });
     const result = await (await notify.makeReceiver(found)).send(notification, this.#stopped.signal);

@@ -1,12 +1,13 @@
 /** A follower sends a notification for the leader. It uses its own configuration of the receiver, so no credentials are passed on. */
-import type { ParamsOf } from '../../proto/rpc.ts';
-import type { ReceiverConfig } from '../../proto/schema/notify/settings.ts';
-import type { DeliveryResult, Notification } from '../notify/notification.ts';
-import { timeoutMsOf } from '../notify/receivers/common/settings.ts';
+
 import type { Clock } from '../../proto/host.ts';
 import type { ServerId } from '../../proto/raft.ts';
+import type { ParamsOf } from '../../proto/rpc.ts';
+import type { ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { Consensus } from '../consensus/consensus.ts';
+import type { DeliveryResult, Notification } from '../notify/notification.ts';
 import type { NotifyPorts } from '../notify/notify-task.ts';
+import { timeoutMsOf } from '../notify/receivers/common/settings.ts';
 
 interface RelayRequest {
   readonly context: { readonly id: ServerId; readonly clock: Clock; readonly notify: NotifyPorts };
@@ -35,7 +36,9 @@ export async function relay(
   const unsubscribe = raftNode.onSoftState(() => ended.abort());
   try {
     const result = await receiver.send(notification as unknown as Notification, ended.signal);
-    return result.kind === 'delivered' ? { ...result, warning: result.warning ?? `sent by ${server}, after attempts of the leader failed` } : result;
+    return result.kind === 'delivered'
+      ? { ...result, warning: result.warning ?? `sent by ${server}, after attempts of the leader failed` }
+      : result;
   } finally {
     timer.cancel();
     unsubscribe();

@@ -13,7 +13,12 @@ const rejectedRetryMs = 60_000;
 
 /** What silences match, and what the title says. */
 export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'node' | 'subject'>) {
-  const names = { voter: 'Raft voter', disk: 'Free space of data_dir', delivery: `Delivery to ${subject}`, notify: 'Notifications' };
+  const names = {
+    voter: 'Raft voter',
+    disk: 'Free space of data_dir',
+    delivery: `Delivery to ${subject}`,
+    notify: 'Notifications',
+  };
   return { node, service: '', check: `_server_${kind}`, name: names[kind] };
 }
 
@@ -54,7 +59,8 @@ export class WarningSender {
     const { state, clock, propose } = this.#leader;
     const { name } = settings;
     const receiver = await this.#delivery.makeReceiver(settings);
-    const isRefreshDue = receiver.refreshMs !== undefined && clock.nowMs() >= (this.#refreshAtMs.get(name) ?? 0);
+    const isRefreshDue =
+      receiver.refreshMs !== undefined && clock.nowMs() >= (this.#refreshAtMs.get(name) ?? 0);
     if (isRefreshDue) this.#refreshAtMs.set(name, clock.nowMs() + receiver.refreshMs!);
     let pauseMs = 0;
     for (const warning of [...state().serverWarnings.values()]) {
@@ -65,14 +71,23 @@ export class WarningSender {
       const result = await receiver.send(this.#notificationOf(warning, name, number, config), this.#signal);
       if (result.kind === 'retry') return sleep(clock, result.afterMs ?? retryMs, this.#signal);
       if (result.kind === 'rejected' && isOpen) pauseMs = rejectedRetryMs;
-      else if (number > sent && !this.#signal.aborted) await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: number });
+      else if (number > sent && !this.#signal.aborted)
+        await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: number });
     }
     await sleep(clock, pauseMs, this.#signal);
   }
 
   /** Number 1 is the warning, number 2 its end. */
-  #notificationOf(warning: ServerWarning, receiver: string, number: number, config: NotifyConfig): Notification {
-    const { events: { logId }, datacenter } = this.#leader;
+  #notificationOf(
+    warning: ServerWarning,
+    receiver: string,
+    number: number,
+    config: NotifyConfig,
+  ): Notification {
+    const {
+      events: { logId },
+      datacenter,
+    } = this.#leader;
     const { offset, sinceMs } = warning;
     const isEnd = number === 2;
     // With these two, failures are already going unnoticed.

@@ -61,14 +61,16 @@ export function addRaftCommands(raft: Command, io: Io): void {
 async function list(options: ListOptions, io: Io): Promise<void> {
   const found = await servers(options, io);
   if (options.format === 'json') return printJson(io, found);
-  const rows = found.map(({ ID, Node, Address, Leader, Voter }) => [
+  const rows = found.map(({ ID, Node, Address, Leader, Voter, Problem }) => [
     Node,
     ID,
     Address,
-    Leader ? 'leader' : 'follower',
+    Leader ? 'leader' : (Problem ?? 'follower'),
     String(Voter),
   ]);
   await printTable(io, ['Node', 'ID', 'Address', 'State', 'Voter'], rows, { optional: ['ID'] });
+  for (const text of found.flatMap(({ Warnings = [] }) => Warnings))
+    await io.print(`Warning: ${stripControlChars(text)}\n`);
 }
 
 async function servers(options: ListOptions, io: Io): Promise<readonly RaftServer[]> {

@@ -80,7 +80,16 @@ interface Run {
 }
 
 /** Returns the error that stopped the agent, or null after a signal or `rollcall leave`. */
-async function runOnce({ host, folder, config, reload, logger, tls, manager, uncaught }: Run): Promise<Error | null> {
+async function runOnce({
+  host,
+  folder,
+  config,
+  reload,
+  logger,
+  tls,
+  manager,
+  uncaught,
+}: Run): Promise<Error | null> {
   let end: (failure: Error | null) => void = () => {};
   const ended = new Promise<Error | null>((resolve) => {
     end = resolve;

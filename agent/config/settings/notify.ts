@@ -89,7 +89,12 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
     }
   }
   // A receiver that only the default of on_quorum_loss uses was probably forgotten in the routes.
-  if (routes.length > 0) checkRoutes(notifyConfigOf({ on_quorum_loss: [], ...settings }), String(read(tree, 'datacenter')), report);
+  if (routes.length > 0)
+    checkRoutes(
+      notifyConfigOf({ on_quorum_loss: [], ...settings }),
+      String(read(tree, 'datacenter')),
+      report,
+    );
 }
 
 type Report = (level: 'error' | 'warning', path: Path, message: string) => void;
@@ -120,7 +125,11 @@ function checkRoutes(
   ];
   for (const [index, { name }] of receivers.entries()) {
     if (!used.includes(name))
-      report('warning', ['receivers', index], `no route names "${name}": it gets no notifications about nodes and checks`);
+      report(
+        'warning',
+        ['receivers', index],
+        `no route names "${name}": it gets no notifications about nodes and checks`,
+      );
   }
 }
 

@@ -64,6 +64,8 @@ const raftServer = z.object({
   Leader: z.boolean(),
   ProtocolVersion: text,
   Voter: z.boolean(),
+  Problem: z.enum(['left', 'failed', 'unhealthy']).optional(),
+  Warnings: z.array(text).optional(),
 });
 export type RaftServer = JsonOf<typeof raftServer>;
 

@@ -67,13 +67,15 @@ async function configuration(
 ): Promise<ApiResponse<RaftConfiguration>> {
   const { servers } = await rpc.call('server.list', { stale: request.has('stale') });
   return json({
-    Servers: servers.map(({ id, node, address, leader, voter }) => ({
+    Servers: servers.map(({ id, node, address, leader, voter, problem, warnings }) => ({
       ID: id,
       Node: node || '(unknown)',
       Address: address,
       Leader: leader,
       ProtocolVersion: '3',
       Voter: voter,
+      ...(problem && { Problem: problem }),
+      ...(warnings && { Warnings: warnings }),
     })),
     Index: 0,
   });

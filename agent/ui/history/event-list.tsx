@@ -87,6 +87,10 @@ function Sentence({ event }: { event: HealthEvent }) {
           The server {node} was {Kind.slice('server.'.length)}
         </>
       );
+    case 'server.warning':
+      return <>{output}</>;
+    case 'server.warning_ended':
+      return <>A warning about the server {node} has ended</>;
     case 'node.evidence':
       return <>There is evidence for the failure of {node}</>;
     default:

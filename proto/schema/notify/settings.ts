@@ -171,7 +171,9 @@ export const notifySchema = z
         interval: duration(1_000, '1s').optional().describe('Default: 1m.'),
       })
       .describe('A service outside that raises an alarm when the heartbeat ends.'),
-    on_quorum_loss: texts.describe('Receivers that are notified when the servers have lost their quorum, and of warnings about the servers. Default: all.'),
+    on_quorum_loss: texts.describe(
+      'Receivers that are notified when the servers have lost their quorum, and of warnings about the servers. Default: all.',
+    ),
   })
   .partial();
 export type NotifySettings = z.infer<typeof notifySchema>;

@@ -60,7 +60,9 @@ export const notifyRpc = {
    * The leader lets a follower make one attempt, unless the monotonic clock of the follower is past `startByMs`. The content is not
    * validated: only the leader may send it.
    */
-  'notify.relay': call(z.object({ notification: z.looseObject({ receiver: z.string() }), startByMs: z.number() })).returns<DeliveryResult>(),
+  'notify.relay': call(
+    z.object({ notification: z.looseObject({ receiver: z.string() }), startByMs: z.number() }),
+  ).returns<DeliveryResult>(),
   'notify.status': call(noParams).returns<NotifyStatus>(),
   /** Notifications that could not be delivered, oldest first. */
   'notify.failed': call(noParams).returns<{ failed: readonly NotificationResult[] }>(),

@@ -11,6 +11,10 @@ export interface ServerEntry {
   readonly address: string;
   readonly leader: boolean;
   readonly voter: boolean;
+  /** Missing while the server works. */
+  readonly problem?: 'left' | 'failed' | 'unhealthy';
+  /** Texts of the open warnings that name it; missing if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 export interface ServersHealth {

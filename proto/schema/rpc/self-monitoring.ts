@@ -24,7 +24,10 @@ export interface ProgressAnswer {
 export const selfMonitoringRpc = {
   /** The leader tests the connection and the disk. `period` names the current period of progress; it is '' without progress. */
   'server.probe': call(
-    z.object({ padding: z.custom<Uint8Array>((value) => value instanceof Uint8Array), period: z.string().max(64) }),
+    z.object({
+      padding: z.custom<Uint8Array>((value) => value instanceof Uint8Array),
+      period: z.string().max(64),
+    }),
   ).returns<ProbeAnswer>(),
   'server.progress': call(noParams).returns<ProgressAnswer>(),
 };

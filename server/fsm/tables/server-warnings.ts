@@ -36,11 +36,11 @@ export const serverWarningsTable = defineTable({
   records: {
     serverWarning: {
       schema: serverWarning,
-      isRestored: false,
       save: ({ serverWarnings }) => serverWarnings.values(),
       load: ({ serverWarnings }, row) => serverWarnings.set(row.offset, row),
     },
   },
+  restore: null,
   commands: {
     'warning.begin': { level: 1, version: 1, apply: applyBegin },
     'warning.end': { level: 1, version: 1, apply: applyEnd },
@@ -59,12 +59,24 @@ export function findOpenWarning(
   return openWarnings(state).find((open) => open.kind === kind && open.subject === subject);
 }
 
-function applyBegin(change: Change<ServerWarningsState>, { warning }: { warning: WarningDraft }): ApplyResult {
+function applyBegin(
+  change: Change<ServerWarningsState>,
+  { warning }: { warning: WarningDraft },
+): ApplyResult {
   if (findOpenWarning(change.state, warning) !== undefined) return unchanged;
   const { kind, subject, node, output } = warning;
   const offset = change.emit({ Kind: 'server.warning', Node: node, Output: output });
   const receivers = warning.receivers.map((name) => ({ name, sent: 0 }));
-  return put(change, { kind, subject, node, output, offset, sinceMs: change.timeMs, endedMs: null, receivers });
+  return put(change, {
+    kind,
+    subject,
+    node,
+    output,
+    offset,
+    sinceMs: change.timeMs,
+    endedMs: null,
+    receivers,
+  });
 }
 
 function applyEnd(change: Change<ServerWarningsState>, { offset }: { offset: number }): ApplyResult {

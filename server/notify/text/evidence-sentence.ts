@@ -4,7 +4,8 @@ import { isRecord } from '../../../proto/type-guards.ts';
 
 /** '' for evidence in another format, of an older or newer agent. `agent/gossip/detector/explain-failure.ts` creates it. */
 export function evidenceSentence(evidence: unknown): string {
-  if (isRecord(evidence) && evidence.reason === 'exit') return `The agent has exited with an error: ${evidence.error}`;
+  if (isRecord(evidence) && evidence.reason === 'exit')
+    return `The agent has exited with an error: ${evidence.error}`;
   if (!isRecord(evidence) || !isRecord(evidence.lastProbe)) return '';
   const { declaredBy, lastProbe, confirmations, reason } = evidence;
   const { address, helpers } = lastProbe;

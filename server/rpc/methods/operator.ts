@@ -8,6 +8,8 @@ import type { ParamsOf, RpcCalls, ServerEntry } from '../../../proto/rpc.ts';
 import { operatorRpc } from '../../../proto/schema/rpc/operator.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import { transferLeadership } from '../../consensus/transfer-leadership.ts';
+import type { State } from '../../fsm/state.ts';
+import { openWarnings } from '../../fsm/tables/server-warnings.ts';
 import { failureTolerance } from '../../leader/server-health.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
@@ -106,7 +108,18 @@ function entriesOf({ raftNode, fsm }: Consensus): ServerEntry[] {
     address: addresses[id] ?? '',
     leader: id === raftNode.softState.leader,
     voter: voters.includes(id),
+    ...problemsOf(fsm.state, id),
   }));
+}
+
+function problemsOf(state: Readonly<State>, id: ServerId): Pick<ServerEntry, 'problem' | 'warnings'> {
+  const row = state.catalog.nodeById(id);
+  const open = openWarnings(state).filter(({ node, subject }) => subject === id || node === row?.name);
+  return {
+    ...(open.some(({ kind }) => kind === 'voter') && { problem: 'unhealthy' as const }),
+    ...(row !== undefined && row.state !== 'alive' && { problem: row.state }),
+    ...(open.length > 0 && { warnings: open.map(({ output }) => output) }),
+  };
 }
 
 function healthOf(context: MethodContext, consensus: Consensus): RpcCalls['server.health']['answer'] {

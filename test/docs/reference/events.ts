@@ -25,7 +25,8 @@ const kinds: Readonly<Record<EventKind, string>> = {
     'The journal of an agent was full while no server was reachable. `Evidence.Count` changes are lost.',
   'leader.elected': 'A server has become the leader.',
   'server.added': 'A server was added to the Raft configuration.',
-  'server.warning': 'A voter is down, its disk is nearly full, or notifications are not delivered. `Output` says which.',
+  'server.warning':
+    'A voter is down, its disk is nearly full, or notifications are not delivered. `Output` says which.',
   'server.warning_ended': 'The warning with the offset `Ref` no longer applies.',
   'server.removed': 'A server was removed from the Raft configuration.',
   'security.rejected': 'An agent has dropped foreign gossip packets, for example with a wrong key.',

@@ -3,7 +3,7 @@
  * loses all other changes, random sectors of them, or the end of the last write. Faults can be injected: a full disk, errors of
  * operations, flipped bits, a slow disk, a disk that hangs.
  */
-import type { Clock, Disk, DiskFile, OpenOptions, Random } from '../../../proto/host.ts';
+import type { Clock, Disk, DiskFile, DiskSpace, OpenOptions, Random } from '../../../proto/host.ts';
 import { SimFile } from './disk-file.ts';
 
 export interface SimDiskOptions {
@@ -47,6 +47,8 @@ export class SimDisk implements Disk {
   slowMs = 0;
   /** Every write fails, also into preallocated space, as on a full copy-on-write file system. */
   isFull = false;
+  /** What the file system reports. It does not limit writes. */
+  reportedSpace: DiskSpace = { freeBytes: 2 ** 36, totalBytes: 2 ** 37 };
 
   readonly #random: Random;
   readonly #clock: Clock | undefined;
@@ -84,6 +86,7 @@ export class SimDisk implements Disk {
       generation === this.#generation ? operation() : never();
     return {
       open: (path, options) => ifRunning(() => this.open(path, options)),
+      space: () => ifRunning(async () => ({ ...this.reportedSpace, ...(this.isFull && { freeBytes: 0 }) })),
       list: (folder) => ifRunning(() => this.list(folder)),
       readFile: (path) => ifRunning(() => this.readFile(path)),
       makeFolder: () => ifRunning(() => this.makeFolder()),

@@ -217,7 +217,7 @@ export class SystemHost {
       if (!isExpected(failure, 'NODE_ID_IN_USE')) this.#fail();
       this.#api = null;
       this.#agent = null;
-      await agent.stop();
+      await agent.stop(failure);
       return failure;
     } catch (error) {
       return error as Error;

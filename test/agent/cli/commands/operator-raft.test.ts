@@ -18,6 +18,16 @@ test('list-peers prints the leader and the voters', async () => {
   ]);
 });
 
+test('list-peers does not show a server that was shut down as a follower, and prints its warning', async () => {
+  const Servers = [servers[0], { ...servers[1], Problem: 'left', Warnings: ['0 more servers may fail'] }];
+  const { out } = await ask({ 'GET /v1/operator/raft/configuration': { body: { Servers } } }, [
+    'operator',
+    'raft',
+    'list-peers',
+  ]);
+  expect(out).toMatch(/^s2 .* left .*\nWarning: 0 more servers may fail$/m);
+});
+
 test('remove-peer accepts the name, id or address of a server', async () => {
   const answers = { ...listed, 'DELETE /v1/operator/raft/peer': {} };
   for (const name of ['s2', 'id-2', '10.0.0.2:8300']) {

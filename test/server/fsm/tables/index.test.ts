@@ -114,7 +114,15 @@ test('a restore brings back the rows of every table that is restored, and raises
     );
   expect(rowsOf(harness.fsm.state)).toBe(rowsOf(state));
   const omitted = kindsOf(state).filter((kind) => !kindsOf(harness.fsm.state).includes(kind));
-  expect(omitted).toEqual(['index', 'electedTerm', 'banned', 'outage', 'serverWarning', 'restoring', 'staged']);
+  expect(omitted).toEqual([
+    'index',
+    'electedTerm',
+    'banned',
+    'outage',
+    'serverWarning',
+    'restoring',
+    'staged',
+  ]);
   expect(changedTables(harness)).toHaveLength(tables.length);
 });
 

@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { startSystem } from './system.ts';
+
+test.each([
+  [3, '0 more servers may fail'],
+  [5, '1 more server may fail'],
+])('one of %i voters that stays shut down gives one warning: %s', async (count, text) => {
+  const { system, leader, followers, wait, told, received } = await startSystem(count);
+  followers[0]!.stop();
+  await wait(120);
+  expect(received()).toMatchObject([{ severity: 'warning', text: expect.stringContaining(text) }]);
+  const { servers } = await leader.api!.rpc.call('server.list', { stale: true });
+  expect(servers.filter(({ problem }) => problem)).toMatchObject([
+    { node: followers[0]!.name, problem: 'left', warnings: [expect.stringContaining(text)] },
+  ]);
+  system.transferLeadership(followers[1]!);
+  await wait(30);
+  expect(told()).toEqual(['firing _server_voter']);
+  followers[0]!.start();
+  await wait(30);
+  expect(told()).toEqual(['firing _server_voter', 'resolved _server_voter']);
+});
+
+test('a rolling restart with a minute for each server notifies nothing', async () => {
+  const { system, wait, told } = await startSystem();
+  for (const server of system.servers) {
+    server.stop();
+    await wait(60);
+    server.start();
+    await wait(15);
+  }
+  expect(told()).toEqual([]);
+});
+
+test('a nearly full disk gives one warning while it stays near the limit, and changes no check', async () => {
+  const { system, followers, wait, told, received } = await startSystem();
+  const { length } = system.referenceLog.events;
+  for (const freeMiB of [90, 110, 90, 110, 500]) {
+    followers[0]!.host.disk.reportedSpace = { freeBytes: freeMiB * 2 ** 20, totalBytes: 1_000 * 2 ** 20 };
+    await wait(15);
+  }
+  expect(told()).toEqual(['firing _server_disk', 'resolved _server_disk']);
+  expect(received()[0]!.text).toContain('Only 90 of 1000 MiB are free');
+  expect(system.referenceLog.events.slice(length).map(({ Kind }) => Kind)).toEqual([
+    'server.warning',
+    'server.warning_ended',
+  ]);
+});

@@ -1,0 +1,75 @@
+import { expect, test } from 'vitest';
+import { startSystem } from './system.ts';
+
+test('an idle cluster sends heartbeats and writes nothing to Raft', async () => {
+  const { leader, wait, told, hasHeartbeat } = await startSystem();
+  await wait(70);
+  const index = leader.api!.raftStatus()!.last_log_index;
+  expect(await hasHeartbeat()).toBe(true);
+  expect(leader.api!.raftStatus()!.last_log_index).toBe(index);
+  expect(told()).toEqual([]);
+});
+
+test('dropped large packets raise the alarm and stop the heartbeat while the log is idle', async () => {
+  const { system, wait, received, told, hasHeartbeat } = await startSystem();
+  const repair = system.cut(system.servers, system.servers, { bytesMax: 1_400 });
+  await wait(30);
+  expect(await hasHeartbeat()).toBe(false);
+  expect(new Set(told())).toEqual(new Set(['quorum_lost']));
+  expect(new Set(received().map(({ key }) => key)).size).toBe(1);
+  repair();
+  expect(await hasHeartbeat()).toBe(true);
+  expect(told().at(-1)).toBe('quorum_back');
+});
+
+test('disks that hang on a majority raise one alarm each time, with a new key', async () => {
+  const { followers, wait, told, received, hasHeartbeat } = await startSystem();
+  for (let round = 0; round < 2; round++) {
+    for (const { host } of followers) host.disk.hang();
+    await wait(40);
+    expect(await hasHeartbeat()).toBe(false);
+    for (const { host } of followers) host.disk.release();
+    await wait(30);
+  }
+  expect(told()).toEqual(['quorum_lost', 'quorum_back', 'quorum_lost', 'quorum_back']);
+  expect(new Set(received().map(({ key }) => key)).size).toBe(4);
+});
+
+test('a leader whose disk hangs is replaced, and failures are notified', async () => {
+  const { leader, wait, told, setShop } = await startSystem();
+  leader.host.disk.hang();
+  setShop(false);
+  await wait(130);
+  expect(leader.isLeader).toBe(false);
+  expect(told()).toEqual(['firing shop', 'firing _server_voter']);
+});
+
+test('the last server in turn sends the alarm when only it reaches the receiver', async () => {
+  const { system, wait, told } = await startSystem();
+  const byId = system.servers.toSorted((a, b) => (a.api!.facts.nodeId < b.api!.facts.nodeId ? -1 : 1));
+  system.receivers.block(byId.slice(0, 2));
+  for (const { host } of system.servers) host.disk.hang();
+  await wait(120);
+  expect(told()).toEqual(['quorum_lost']);
+});
+
+test('a follower that only lacks its connection to the leader raises no alarm', async () => {
+  const { system, leader, followers, wait, told } = await startSystem();
+  system.cut([leader], [followers[0]!], { traffic: ['rpc'] });
+  await wait(120);
+  expect(told()).toEqual(['firing _server_voter']);
+});
+
+test.each([1, 3])(
+  'when the disks of all %i servers are full, the alarm has the reason and the heartbeat stops',
+  async (count) => {
+    const { system, wait, received, setShop, hasHeartbeat } = await startSystem(count);
+    for (const { host } of system.servers) host.disk.isFull = true;
+    setShop(false);
+    await wait(15);
+    expect(await hasHeartbeat()).toBe(false);
+    await wait(40);
+    expect(received()[0]).toMatchObject({ kind: 'quorum_lost', text: expect.stringMatching(/full|ENOSPC/) });
+    expect(received().length).toBeLessThanOrEqual(count);
+  },
+);

@@ -1,0 +1,36 @@
+/** A simulated cluster whose only route matches critical problems. */
+import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { WholeSystem } from '../../sim/system/cluster.ts';
+import { notifySettings, receiverNames } from '../../sim/system/receivers.ts';
+
+export async function startSystem(servers = 3) {
+  const routes = [{ receiver: [...receiverNames], match: { severity: 'critical' as const } }];
+  const settings = { notify: notifyConfigOf({ ...notifySettings, routes }) };
+  const system = await WholeSystem.create({ seed: 'self-monitoring', servers, agents: 1, settings });
+  const wait = (seconds: number) => system.clock.settleFor(seconds * 1_000);
+  system.start();
+  await wait(30);
+  const leader = system.leader!;
+  /** What the receiver `steady` has got. */
+  const received = () =>
+    system.receivers.arrivals
+      .map(({ notification }) => notification)
+      .filter(({ receiver }) => receiver === 'steady');
+  return {
+    system,
+    leader,
+    followers: system.servers.filter((server) => server !== leader),
+    wait,
+    received,
+    told: () => received().map(({ kind, alerts }) => `${kind} ${alerts[0]?.check ?? ''}`.trim()),
+    setShop: (isUp: boolean) => {
+      system.clients[0]!.programs[0]!.isUp = isUp;
+    },
+    /** Whether a heartbeat arrives within the next minute. */
+    async hasHeartbeat() {
+      const { length } = system.receivers.heartbeatsMs;
+      await wait(61);
+      return system.receivers.heartbeatsMs.length > length;
+    },
+  };
+}
