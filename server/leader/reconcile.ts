@@ -290,7 +290,12 @@ export class Reconcile {
     if (member?.state !== 'failed') return;
     this.#evidence.forget(row.name);
     const { observedMs } = this.#observedBeforeLeading(member, row);
-    await this.#proposeFailed(row, report?.evidence ?? null, observedMs);
+    const error = this.#ports.gossip.member(row.name)?.exitReason;
+    await this.#proposeFailed(
+      row,
+      error === undefined ? (report?.evidence ?? null) : { reason: 'exit', error },
+      observedMs,
+    );
   }
 
   /** When the member failed or left, if that was before this server led: the event then has its own time. */
