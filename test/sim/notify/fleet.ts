@@ -73,12 +73,12 @@ export class Fleet {
     else await this.#write({ kind: 'silence.remove', v: 1, id: silenced }, 'the silence ends');
   }
 
-  /** What the receiver has not got yet; '' if it is up to date. `getsEach`: it gets a `firing` for every problem. */
-  difference(receiver: string, getsEach: boolean): string {
+  /** What the receiver has not got yet; '' if it is up to date. `getsEach`: it gets a `firing` for every problem. It may have a warning about `downServer`. */
+  difference(receiver: string, getsEach: boolean, downServer: string): string {
     const { failing } = this.#state;
     const known = this.#checker.nodes(receiver, false);
     const flapping = this.#checker.nodes(receiver, true);
-    const recovered = known.find((node) => !failing.has(node));
+    const recovered = known.find((node) => !failing.has(node) && node !== downServer);
     if (recovered !== undefined) return `${receiver} lacks the recovery of ${recovered}`;
     const unknown = [...failing.keys()].find(
       (node) => this.#reasonOf(node) === null && ![...known, ...flapping].includes(node),

@@ -67,6 +67,8 @@ class NotifySimulation {
     await this.#onLeader((leader) => leader.consensus.raftNode.propose(body));
     this.#note(text);
   });
+  /** The server that is killed or cut off now, or ''. */
+  #downServer = '';
   #snapshot: { readonly pieces: Uint8Array[]; readonly state: FleetState } | null = null;
 
   constructor(seed: string) {
@@ -120,6 +122,7 @@ class NotifySimulation {
     const others = cluster.servers.filter((server) => server !== leader);
     const kind = this.#random.pick(['kill', 'kill', 'partition', 'partition', 'quorum loss']);
     this.#count(kind, `${kind} of the leader ${leader.name}`);
+    this.#downServer = leader.name;
     if (kind === 'partition') cluster.network.partition([[leader.name], others.map(({ name }) => name)]);
     else leader.crash(this.#random.chance(0.5));
     if (kind !== 'quorum loss') return;
@@ -129,6 +132,7 @@ class NotifySimulation {
   }
 
   async #heal(): Promise<void> {
+    this.#downServer = '';
     this.#cluster.network.heal();
     for (const server of this.#cluster.servers) if (!server.isUp) await server.start();
   }
@@ -167,7 +171,9 @@ class NotifySimulation {
   #difference(): string {
     const getsEach = (name: string) => name === 'unsteady' && !this.#hasOutageGuard;
     return (
-      receivers.map((name) => this.#fleet.difference(name, getsEach(name))).find((text) => text !== '') ?? ''
+      receivers
+        .map((name) => this.#fleet.difference(name, getsEach(name), this.#downServer))
+        .find((text) => text !== '') ?? ''
     );
   }
 
