@@ -1,7 +1,8 @@
 /** The servers' view of gossip. The agent implements it, so that `server/` does not import `agent/`. */
 
 import type { Endpoint } from '../proto/host.ts';
-import { isReachable, type MemberReport, type MemberState } from '../proto/schema/member-report.ts';
+import type { Observation } from '../proto/rpc.ts';
+import { isReachable, type MemberState, type PingResult } from '../proto/schema/member-report.ts';
 
 /** What a server announces in its gossip tags. */
 export interface ServerTags {
@@ -20,6 +21,8 @@ export interface GossipMember {
   /** Node id from which the data directory was copied. Default: none. */
   readonly copyOf?: string | undefined;
   readonly host: string;
+  /** Gossip port. */
+  readonly port: number;
   readonly datacenter: string;
   readonly state: MemberState;
   /** The error with which its agent exits. Such a member is `failed` at once. Default: none. */
@@ -42,8 +45,12 @@ export interface GossipView {
   members(): readonly GossipMember[];
   member(name: string): GossipMember | undefined;
   /** Asks a few reachable members for their reports on these nodes. Never rejects; missing responses are left out. */
-  ask(names: readonly string[]): Promise<readonly MemberReport[]>;
-  /** Returns a function that unsubscribes. */
+  ask(names: readonly string[]): Promise<readonly Observation[]>;
+  /** Pings a member directly, over UDP and TCP. Port 0 is the default port. Rejects with BUSY or STOPPING. */
+  ping(name: string, address: Endpoint): Promise<PingResult>;
+  /** Gossip checks at once whether the process of this member has ended. */
+  probe(name: string): void;
+  /** Also called when a member becomes suspect. Returns a function that unsubscribes. */
   onChange(listener: (change: GossipChange) => void): () => void;
   /** An unverified event says that the main thread of this node is blocked. Returns a function that unsubscribes. */
   onStallHint(listener: (node: string) => void): () => void;

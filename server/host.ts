@@ -35,6 +35,8 @@ export interface TransportHost {
   readonly handlers: RpcHandlers;
   /** Called for each connection, because the cluster id can change. */
   identity(): RpcPeer;
+  /** A connection of an agent or a server has closed. */
+  onClosed(peer: RpcPeer): void;
 }
 
 /** The part of the data directory (`proto/store/data-dir.ts`) that a server uses. */

@@ -26,6 +26,7 @@ import type { Applied, Fsm } from './fsm/fsm.ts';
 import { type GossipView, memberWithId } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import { LeaderTasks, type LeaderTasksLimits } from './leader/leader-tasks.ts';
+import { LeaderPeriods } from './liveness/leader-periods.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
 import { makeHandlers } from './rpc/dispatch.ts';
@@ -90,6 +91,7 @@ export class Server {
   readonly #transport: ServerTransport;
   readonly #bootstrap: Bootstrap;
   readonly #handlers: RpcHandlers;
+  readonly #leaderPeriods: LeaderPeriods;
   readonly #stopping = new AbortController();
   readonly #onCluster = new Set<(consensus: Consensus) => void>();
   #address: Endpoint | null = null;
@@ -108,8 +110,12 @@ export class Server {
     const rpc = (id: ServerId): Rpc => this.#transport.peerConnections.rpc(id);
     const consensus = () => this.#consensus;
     const leader = new ForwardToLeader({ id: this.id, clock, consensus, rpc }, config.holdMs);
+    this.#leaderPeriods = new LeaderPeriods(clock);
     this.#handlers = makeHandlers({
       id: this.id,
+      name: config.name,
+      gossip: ports.gossip,
+      leaderPeriods: this.#leaderPeriods,
       clock,
       leader,
       consensus,
@@ -131,7 +137,13 @@ export class Server {
       tokens: this.#makeTokenAccess(),
       aclReset: aclResetFile(ports.disk, ports.folder),
     });
-    this.#transport = ports.transport({ handlers: this.#handlers, identity: () => this.#identity() });
+    this.#transport = ports.transport({
+      handlers: this.#handlers,
+      identity: () => this.#identity(),
+      onClosed: ({ node }) => {
+        if (!this.#stopping.signal.aborted) ports.gossip.probe(node);
+      },
+    });
     this.#bootstrap = this.#makeBootstrap(rpc);
   }
 
@@ -181,6 +193,10 @@ export class Server {
     });
     this.#followAddresses();
     this.#bootstrap.start();
+    void this.#leaderPeriods.run(
+      () => Boolean(this.#consensus?.raftNode.softState.leader),
+      this.#stopping.signal,
+    );
   }
 
   /** Calls back once, when this server belongs to a cluster. */
@@ -322,6 +338,7 @@ export class Server {
         commandLevel: this.#commandLevel,
         rpc,
         probeSelf: (params) => monitor.probe(params),
+        localRpc: this.localRpc(),
         pingAgent: (node) => this.localRpc().call('agent.output', { node, checks: [] }),
       },
       config,

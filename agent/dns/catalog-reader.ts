@@ -163,7 +163,7 @@ function instancesOf({ nodes, services, checks }: CatalogRows, pending: PendingS
     const node = nodeByName.get(service.node);
     const statuses = (checksByNode.get(service.node) ?? [])
       .filter(({ serviceId }) => serviceId === '' || serviceId === service.id)
-      .map(({ status }) => consulStatus(status, pending));
+      .map(({ id, status }) => consulStatus(status, pending, id));
     if (node === undefined || statuses.includes('critical')) return [];
     const passing = statuses.every((status) => status === 'passing');
     return {

@@ -4,7 +4,8 @@
  */
 import { isExpected } from '../../proto/errors.ts';
 import type { Random } from '../../proto/host.ts';
-import type { MemberReport, MemberState } from '../../proto/schema/member-report.ts';
+import type { Observation } from '../../proto/rpc.ts';
+import type { MemberState } from '../../proto/schema/member-report.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { isIntegerIn, isOneOf, isRecord, isStringOfLength } from '../../proto/type-guards.ts';
 import type { Membership } from '../gossip/membership.ts';
@@ -15,7 +16,7 @@ export const membersQuery = `${ownEventPrefix}members`;
 /** Members that get the query. */
 const askedMax = 5;
 /** The names and node ids of a query and its responses must fit into Serf's limit of 1,024 bytes. */
-const namesMax = 8;
+const namesMax = 6;
 const nameBytesMax = 400;
 const timeoutMs = 1_000;
 
@@ -26,7 +27,7 @@ export async function queryMembers(
   membership: Pick<Membership, 'members' | 'self' | 'query'>,
   random: Pick<Random, 'unit'>,
   names: readonly string[],
-): Promise<MemberReport[]> {
+): Promise<Observation[]> {
   const self = membership.self().name;
   const others = membership.members().filter(({ name, state }) => state === 'alive' && name !== self);
   if (others.length === 0) return [];
@@ -50,8 +51,8 @@ export function answerMembers(
   const known = names.map((name) => {
     const member = membership.member(name);
     if (member === undefined) return null;
-    const { tags, state, sinceMs } = member;
-    return { id: tags.id ?? '', state, agoMs: Math.max(0, Math.round(wallMs - sinceMs)) };
+    const { tags, state, incarnation, sinceMs } = member;
+    return { id: tags.id ?? '', state, incarnation, agoMs: Math.max(0, Math.round(wallMs - sinceMs)) };
   });
   return Buffer.from(JSON.stringify(known), 'utf8');
 }
@@ -60,7 +61,7 @@ async function queryOnce(
   membership: Pick<Membership, 'query'>,
   nodes: readonly string[],
   names: readonly string[],
-): Promise<MemberReport[]> {
+): Promise<Observation[]> {
   const payload = Buffer.from(JSON.stringify(names), 'utf8');
   const query = { name: membersQuery, payload, nodes, tags: {}, ack: false, relayFactor: 0, timeoutMs };
   try {
@@ -77,11 +78,24 @@ async function queryOnce(
 }
 
 /** Each name in the query has a value in the response: null for a node that the member does not know. */
-function reportIn(value: unknown, name: string, from: string): MemberReport[] {
+function reportIn(value: unknown, name: string, from: string): Observation[] {
   if (!isRecord(value)) return [];
-  const { id, state, agoMs } = value;
+  const { id, state, incarnation, agoMs } = value;
   if (!isStringOfLength(id, 0, 128) || !isOneOf(state, states) || !isIntegerIn(agoMs, 0)) return [];
-  return [{ id, state, agoMs, name, from }];
+  // Any member can respond under any name, and what a node says about itself has more weight.
+  if (!isIntegerIn(incarnation, 0) || from === name) return [];
+  return [
+    {
+      node: name,
+      nodeId: id,
+      incarnation,
+      state,
+      fromAgoMs: agoMs,
+      untilAgoMs: null,
+      observer: from,
+      evidence: null,
+    },
+  ];
 }
 
 function groups(names: readonly string[]): string[][] {

@@ -6,6 +6,7 @@ import { Worker } from 'node:worker_threads';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
+import type { PingResult } from '../../proto/schema/member-report.ts';
 import type {
   JoinResult,
   Member,
@@ -48,6 +49,11 @@ export interface GossipMembership extends Membership {
   readonly local: Endpoint;
   onMessage(listener: (message: GossipThreadMessage) => void): () => void;
   onQuery(listener: QueryListener): () => void;
+  onSuspect(listener: (member: Member) => void): () => void;
+  /** See `Gossip.ping`. Port 0 is the default port. */
+  ping(name: string, address: Endpoint): Promise<PingResult>;
+  /** See `Gossip.probe`. */
+  probe(name: string): Promise<void>;
   /** The current keyring, the primary key first. */
   ring(): GossipKeys;
   /** Runs a key operation on all members. `key` is base64; '' to list the keys. */
@@ -156,6 +162,7 @@ class GossipClient implements GossipMembership {
   readonly #eventListeners = new Set<(event: UserEvent) => void>();
   readonly #messageListeners = new Set<(message: GossipThreadMessage) => void>();
   readonly #queryListeners = new Set<QueryListener>();
+  readonly #suspectListeners = new Set<(member: Member) => void>();
   #ring: GossipKeys;
   #calls = 0;
   #stopping: Promise<void> | null = null;
@@ -213,6 +220,18 @@ class GossipClient implements GossipMembership {
 
   onQuery(listener: QueryListener): () => void {
     return subscribe(this.#queryListeners, listener);
+  }
+
+  onSuspect(listener: (member: Member) => void): () => void {
+    return subscribe(this.#suspectListeners, listener);
+  }
+
+  ping(name: string, address: Endpoint): Promise<PingResult> {
+    return this.#call('ping', { name, address });
+  }
+
+  async probe(name: string): Promise<void> {
+    await this.#call('probe', { name });
   }
 
   join(addresses: readonly string[]): Promise<JoinResult> {
@@ -275,12 +294,17 @@ class GossipClient implements GossipMembership {
 
   #receive(message: FromThread): void {
     if ('change' in message) this.#onChange(message.change);
-    else if ('member' in message) this.#members.set(message.member.name, message.member);
+    else if ('member' in message) this.#onMember(message.member);
     else if ('userEvent' in message) for (const listener of this.#eventListeners) listener(message.userEvent);
     else if ('ring' in message) this.#ring = message.ring;
     else if ('message' in message) for (const listener of this.#messageListeners) listener(message.message);
     else if ('query' in message) this.#respond(message);
     else if ('id' in message) this.#settle(message);
+  }
+
+  #onMember(member: Member): void {
+    this.#members.set(member.name, member);
+    if (member.state === 'suspect') for (const listener of this.#suspectListeners) listener(member);
   }
 
   #onChange(change: MembershipChange): void {

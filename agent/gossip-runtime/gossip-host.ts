@@ -151,6 +151,14 @@ export class GossipHost {
       this.#gossip.fireEvent(name, payload, coalesce);
       return null;
     },
+    ping: ({ name, address: { host, port } }) =>
+      new Promise((resolve) =>
+        this.#gossip.ping(name, { host, port: port || this.#parts.settings.defaultPort }, resolve),
+      ),
+    probe: async ({ name }) => {
+      this.#gossip.probe(name);
+      return null;
+    },
     query: (request) => new Promise((resolve) => this.#gossip.query(request, { onDone: resolve })),
     keys: async ({ operation, key }) => {
       const raw = operation === 'list' ? new Uint8Array(0) : keyFromBase64(key);

@@ -2,6 +2,7 @@
 import { type ErrorCode, ExpectedError, errorCodes } from '../../proto/errors.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
+import type { PingResult } from '../../proto/schema/member-report.ts';
 import type { GossipConfig, GossipProfileName } from '../gossip/config.ts';
 import type { GossipEvent } from '../gossip/gossip-event.ts';
 import type {
@@ -46,6 +47,8 @@ export interface GossipCalls {
   forceLeave: { params: { name: string; prune: boolean }; result: boolean };
   setTags: { params: { tags: Readonly<Record<string, string>> }; result: null };
   fireEvent: { params: { name: string; payload: Uint8Array; coalesce: boolean }; result: null };
+  ping: { params: { name: string; address: Endpoint }; result: PingResult };
+  probe: { params: { name: string }; result: null };
   query: { params: QueryRequest; result: QueryResult };
   keys: { params: { operation: KeyOperation; key: string }; result: KeyReport };
   coordinates: { params: Record<string, never>; result: ReadonlyMap<string, Coordinate> };
@@ -70,7 +73,15 @@ export type ToThread =
 export type GossipThreadMessage =
   | Extract<
       GossipEvent,
-      { kind: 'name-taken' | 'name-conflict' | 'rejected-packets' | 'observed-address' | 'stall' }
+      {
+        kind:
+          | 'name-taken'
+          | 'name-conflict'
+          | 'rejected-packets'
+          | 'observed-address'
+          | 'stall'
+          | 'unreachable';
+      }
     >
   /** The main thread was blocked, but not the gossip thread. */
   | { readonly kind: 'main-stall'; readonly stallMs: number }

@@ -105,7 +105,9 @@ export class Dispatcher {
     const ack: AckResp = { type: 'ackResp', seqNo: ping.seqNo, payload: coordinates.payload() };
     peers.checkSource(ping.sourceNode, from);
     const refutation = missedRefutation && localNode.status === 'present' ? [localNode.aliveMessage()] : [];
-    sender.send(replyTo(ping, from), ack, ...refutation);
+    // Tells a server that verifies the leave or exit of this node that it is true. Probes only use the ack.
+    const leave = localNode.isStopping ? [{ type: 'nackResp' as const, seqNo: ping.seqNo }] : [];
+    sender.send(replyTo(ping, from), ...leave, ack, ...refutation);
   }
 
   #serve(message: StreamMessage): StreamMessage | null {

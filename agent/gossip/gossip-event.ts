@@ -28,5 +28,7 @@ export type GossipEvent =
   | { readonly kind: 'rejected-packets'; readonly report: RejectedPacketsReport }
   /** Member `by` receives our packets from `address`, which is not the one that we announce. */
   | { readonly kind: 'observed-address'; readonly by: string; readonly address: string }
+  /** A member that is alive in gossip does not answer this node directly. Repeated every 5 s. */
+  | { readonly kind: 'unreachable'; readonly name: string }
   /** This process did not run for `stallMs`. */
   | { readonly kind: 'stall'; readonly stallMs: number };

@@ -2,8 +2,11 @@
  * The entry point of the gossip core, a SWIM member that is compatible with Serf. It opens no sockets and reads no clock: the
  * owner provides both, calls `receivePacket` and `acceptStream`, and gets events.
  */
+
+import { ExpectedError } from '../../proto/errors.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
+import type { PingResult } from '../../proto/schema/member-report.ts';
 import { encodeMeta } from './members/local-node.ts';
 import type { MemberRecord } from './members/node-records.ts';
 import type { Member, QueryRequest } from './membership.ts';
@@ -19,6 +22,7 @@ export class Gossip {
   readonly #options: GossipOptions;
   readonly #parts: GossipParts;
   readonly #onLeft: (() => void)[] = [];
+  #reconnectedMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
   /** Throws BAD_REQUEST for tags or a label that are too long. */
@@ -95,6 +99,28 @@ export class Gossip {
       (onSent) => serf.broadcastLeave(onSent),
       () => this.#whenSent((onSent) => localUpdates.leave(onSent), end),
     );
+  }
+
+  /** Pings a member directly, whatever its state is. A failed member that answers is reconnected. Throws BUSY. */
+  ping(name: string, to: Endpoint, onDone: (result: PingResult) => void): void {
+    const { directPings, localNode } = this.#parts;
+    if (name === localNode.name) {
+      onDone(localNode.isStopping ? 'left' : 'answered');
+      return;
+    }
+    if (directPings.isFull) throw new ExpectedError('BUSY', 'too many pings are open');
+    directPings.ping(name, to, (result) => {
+      if (result === 'answered') this.#reconnect(name, to);
+      onDone(result);
+    });
+  }
+
+  /** Checks at once whether the process of a member has ended, because a connection to it has closed. */
+  probe(name: string): void {
+    const { failureConfirmation, localNode, members, records } = this.#parts;
+    const number = records.numberOf(name);
+    if (this.#stopped || !members.has(number) || number === localNode.number) return;
+    if (members.isReachable(number)) failureConfirmation.onConnectionClosed(number);
   }
 
   /** Changes a failed member to left. A live member refutes it. False when there is no such member. */
@@ -187,6 +213,16 @@ export class Gossip {
       members.setAlive(record, 1, timers.nowMs());
       serfMembers.setStatus(record.number, 'alive');
     }
+  }
+
+  /** At most once per probe interval: one push/pull brings back all members of the other side. */
+  #reconnect(name: string, to: Endpoint): void {
+    const { config, pushPulls, serfMembers, timers } = this.#parts;
+    const number = serfMembers.numberOf(name);
+    if (this.#stopped || number === undefined || serfMembers.status(number) !== 'failed') return;
+    if (timers.nowMs() - this.#reconnectedMs < config.probeIntervalMs) return;
+    this.#reconnectedMs = timers.nowMs();
+    pushPulls.exchange(to, false, () => {});
   }
 
   #isAlone(): boolean {

@@ -4,6 +4,7 @@ import { AckHandlers } from './ack-handlers.ts';
 import { Counters } from './counters.ts';
 import { Awareness } from './detector/awareness.ts';
 import { FailureConfirmation } from './detector/confirm-failure.ts';
+import { DirectPings } from './detector/direct-pings.ts';
 import { explainFailure } from './detector/explain-failure.ts';
 import { IndirectPings } from './detector/indirect-ping.ts';
 import { MemberUpdates } from './detector/member-updates.ts';
@@ -130,10 +131,12 @@ export function wireGossip(options: GossipOptions) {
     },
   });
   const failureConfirmation = new FailureConfirmation({ ...core, memberUpdates });
+  const directPings = new DirectPings(core);
   const probeLoop = new ProbeLoop({
     ...core,
     memberUpdates,
     failureConfirmation,
+    onNoDirectAnswer: ({ name }) => directPings.watch(name),
     onDirectAck: ({ number }, rttMs, payload) => coordinates.update(number, rttMs, payload),
     onReaped: (reaped) => {
       for (const node of reaped) {
@@ -167,6 +170,7 @@ export function wireGossip(options: GossipOptions) {
     memberUpdates,
     serf,
     probeLoop,
+    directPings,
     failureConfirmation,
     pushPulls,
     gossipLoop,

@@ -8,7 +8,7 @@ import type { Rpc } from '../../proto/rpc.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import type { Membership } from '../gossip/membership.ts';
+import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 
 export interface ServerContext {
   readonly config: AgentConfig;
@@ -45,7 +45,7 @@ export interface ServerContext {
 export interface ListeningServer {
   readonly address: Endpoint;
   /** Starts Raft. */
-  join(membership: Membership): Promise<EmbeddedServer>;
+  join(membership: GossipMembership): Promise<EmbeddedServer>;
   /** Transfers leadership; the server stays a voter. */
   stop(): Promise<void>;
 }

@@ -345,7 +345,7 @@ function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['para
     'status',
     'leader.time',
     'journal.deliver',
-    'gossip.absences',
+    'liveness.observe',
     'journal.digest',
     'journal.compare',
     'snapshot.restore',

@@ -3,8 +3,8 @@
 import type { Rpc } from '../../proto/rpc.ts';
 import { AccessControl } from '../acl/access-control.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
-import { AbsenceReporter } from '../server-client/absence-reporter.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
+import { ObservationReporter } from '../server-client/observation-reporter.ts';
 import type { ServerPool } from '../server-client/server-pool.ts';
 import { startPool } from '../server-client/start-pool.ts';
 import { AntiEntropy } from '../sync/anti-entropy.ts';
@@ -82,12 +82,16 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
 
 /** Reports failures, which this agent learns from gossip, to the servers. */
 function reportOtherNodes(
-  { host: { clock }, running }: AgentContext,
+  { host: { clock }, identity, running }: AgentContext,
   gossip: GossipMembership,
   rpc: Rpc,
   server: EmbeddedServer | null,
 ): void {
-  const absences = new AbsenceReporter({ clock, rpc, isServer: server !== null });
-  gossip.onChange((change) => absences.receive(change));
-  running.onStop(() => absences.stop());
+  const reporter = new ObservationReporter({ clock, rpc, node: identity.node, isServer: server !== null });
+  gossip.onChange((change) => reporter.receive(change));
+  gossip.onMessage((message) => {
+    const member = message.kind === 'unreachable' ? gossip.member(message.name) : undefined;
+    if (member !== undefined) reporter.receiveUnreachable(member);
+  });
+  running.onStop(() => reporter.stop());
 }

@@ -69,6 +69,14 @@ export const builtInChecks = {
     type: '',
     writers: ['agent'],
   },
+  reachability: {
+    id: '_agent_reachability',
+    name: 'Agent reachability',
+    notes:
+      'Some members cannot reach the gossip port of this host. Check the firewalls and routes between them. Its services stay in DNS.',
+    type: '',
+    writers: ['leader'],
+  },
   stalled: {
     id: '_agent_stalled',
     name: 'Agent stalled',
@@ -96,6 +104,11 @@ export function builtInRow(
   output: string,
 ): OwnCheck {
   return { id, name, notes, status, output, serviceId: '', type, definition: {} };
+}
+
+/** Only the leader knows when these checks end, so anti-entropy leaves them alone. */
+export function isLivenessCheckId(id: string): boolean {
+  return id === serfHealth || id === builtInChecks.reachability.id;
 }
 
 export function isMaintenanceId(id: string): boolean {

@@ -5,13 +5,5 @@ export function isReachable({ state }: { readonly state: MemberState }): boolean
   return state === 'alive' || state === 'suspect';
 }
 
-/** Report of a member about a node that a server's own gossip does not know. */
-export interface MemberReport {
-  readonly name: string;
-  readonly id: string;
-  readonly state: MemberState;
-  /** Time since the node entered this state, in milliseconds. */
-  readonly agoMs: number;
-  /** Name of the reporting member. */
-  readonly from: string;
-}
+/** Of a direct ping. `left`: the member answered that it leaves or exits. `refused`: its port is closed, or a firewall rejects the connection. */
+export type PingResult = 'answered' | 'left' | 'refused' | 'timeout';

@@ -5,9 +5,12 @@
 
 import { setMaxListeners } from 'node:events';
 import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
-import { isExpected, messageOf } from '../../proto/errors.ts';
+import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
+import type { Rpc } from '../../proto/rpc.ts';
 import type { Consensus } from '../consensus/consensus.ts';
 import { transferLeadership } from '../consensus/transfer-leadership.ts';
+import type { LivenessContext, LivenessLimits } from '../liveness/context.ts';
+import { Liveness } from '../liveness/liveness.ts';
 import { NotifyTask } from '../notify/notify-task.ts';
 import type { SoftState } from '../raft/ready.ts';
 import { startLeaderMonitor } from '../self-monitoring/leader-monitor.ts';
@@ -17,14 +20,12 @@ import type { LeaderContext, LeaderTask, RetentionLimits } from './context.ts';
 import { CursorLeases } from './cursor-leases.ts';
 import { createInitialToken } from './initial-token.ts';
 import { createLinkKey } from './link-key.ts';
-import { MissedAbsences } from './missed-absences.ts';
 import { watchOutages } from './outage-watch.ts';
 import { raiseCommandLevel } from './raise-command-level.ts';
-import { Reconcile, type ReconcileLimits } from './reconcile.ts';
 import { trimEvents } from './retention.ts';
 
 export interface LeaderTasksLimits {
-  readonly reconcile?: Partial<ReconcileLimits>;
+  readonly liveness?: Partial<LivenessLimits>;
   readonly autopilot?: Partial<AutopilotLimits>;
   readonly retention?: Partial<RetentionLimits>;
   /** Null or missing: access control is off. */
@@ -54,6 +55,7 @@ export interface LeaderTasksOptions
   > {
   readonly name: string;
   readonly consensus: Consensus;
+  readonly localRpc: Rpc;
 }
 
 /** A new task is one more function in this list. */
@@ -67,14 +69,14 @@ const tasks: readonly LeaderTask[] = [
 
 /** Starts the tasks in each term as leader. Those that RPC methods call are objects, and are the public fields. */
 export class LeaderTasks {
-  readonly reconcile: Reconcile;
   readonly agentWatch: AgentWatch;
-  readonly absences: MissedAbsences;
   readonly autopilot: Autopilot;
   readonly cursors: CursorLeases;
   readonly notify: NotifyTask;
   readonly #options: LeaderTasksOptions;
   readonly #leader: LeaderContext;
+  readonly #livenessContext: LivenessContext;
+  #liveness: Liveness | null = null;
   /** Null while this server is not the leader. */
   #leading: { readonly term: number; readonly controller: AbortController } | null = null;
   #knowsLeader = false;
@@ -98,9 +100,19 @@ export class LeaderTasks {
     };
     this.#options = options;
     this.#leader = leader;
-    this.reconcile = new Reconcile({ ...leader, hasAccessControl: Boolean(limits.acl) }, limits.reconcile);
+    this.#livenessContext = {
+      ...leader,
+      name: options.name,
+      startedMs: options.clock.nowMs(),
+      hasAccessControl: Boolean(limits.acl),
+      limits: limits.liveness ?? {},
+      voters: () => leader.membership().voters,
+      probe: (server, params, timeoutMs) =>
+        (server === options.id ? options.localRpc : options.rpc(server)).call('liveness.probe', params, {
+          timeoutMs,
+        }),
+    };
     this.agentWatch = new AgentWatch(leader);
-    this.absences = new MissedAbsences(leader);
     this.autopilot = new Autopilot(
       {
         ...leader,
@@ -116,6 +128,12 @@ export class LeaderTasks {
     );
     this.cursors = new CursorLeases(leader);
     this.notify = new NotifyTask(leader, options.notify);
+  }
+
+  /** Throws NO_LEADER until this server leads and has applied all entries of earlier leaders. */
+  liveness(): Liveness {
+    if (this.#liveness === null) throw new ExpectedError('NO_LEADER');
+    return this.#liveness;
   }
 
   onSoftState({ leader, role, term }: SoftState): void {
@@ -134,6 +152,7 @@ export class LeaderTasks {
   stop(): void {
     this.#leading?.controller.abort();
     this.#leading = null;
+    this.#liveness = null;
   }
 
   /** Starts the tasks after this server has applied all entries of earlier leaders. */
@@ -144,8 +163,9 @@ export class LeaderTasks {
       if (signal.aborted) return;
       // After a restart, the newest command is the last proof of a leader. 0 when there is none.
       const lostMs = Math.round(this.#leaderLostMs ?? state().events.timeMs);
-      const { reconcile, agentWatch, absences, autopilot, cursors, notify } = this;
-      for (const task of [reconcile, agentWatch, absences, autopilot, cursors]) task.start(signal);
+      this.#liveness = new Liveness(this.#livenessContext, signal);
+      const { agentWatch, autopilot, cursors, notify } = this;
+      for (const task of [agentWatch, autopilot, cursors]) task.start(signal);
       notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));
       for (const task of tasks) void task(this.#leader, signal);
       const election = { kind: 'leader.elected', v: 1, node: this.#options.name, nodeId: id, term } as const;

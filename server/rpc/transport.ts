@@ -54,6 +54,7 @@ export class RpcTransport implements ServerTransport {
     this.#listener = new RpcListener(rpcHost, {
       at: options.bind,
       onConnection: (connection) => {
+        void connection.closed.then(() => host.onClosed(connection.peer));
         if (connection.peer.kind === 'server') this.peerConnections.use(connection);
         else this.#addAgent(connection);
       },

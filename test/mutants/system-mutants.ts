@@ -14,9 +14,9 @@ export const systemMutants: readonly Mutant[] = [
     name: 'returned-host-stays-failed',
     bug: 'the leader does not report a host as alive again when it returns',
     faults: ['killHost', 'startHost'],
-    file: 'server/leader/reconcile.ts',
-    from: "} else if (row.state !== 'alive' && isReachable(member)) {",
-    to: '} else if (row.external) {',
+    file: 'server/liveness/rules.ts',
+    from: 'return callerId === row.id || observations.some(saysUp);',
+    to: 'return false;',
   },
   {
     name: 'copy-keeps-node-id',

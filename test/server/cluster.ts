@@ -290,7 +290,7 @@ export class TestServer {
     const send = (method: string, params: unknown): void => {
       const other = this.#other(to);
       const handler = (messages: RpcHandlers['messages'] | undefined) =>
-        messages?.[method as 'gossip.evidence'] as ((params: unknown, peer: RpcPeer) => void) | undefined;
+        messages?.[method as 'raft.messages'] as ((params: unknown, peer: RpcPeer) => void) | undefined;
       if (other !== undefined) {
         this.#carry(this, other, () => handler(other.handlers?.messages)?.(params, host.identity()));
       }

@@ -1,7 +1,8 @@
 /** A gossip view that the test controls, and a silent logger. */
 
 import type { Logger } from '../../proto/logger.ts';
-import type { MemberReport } from '../../proto/schema/member-report.ts';
+import type { Observation } from '../../proto/rpc.ts';
+import type { PingResult } from '../../proto/schema/member-report.ts';
 import type { GossipChange, GossipMember, GossipView } from '../../server/gossip-view.ts';
 
 export const silent: Logger = {
@@ -24,16 +25,22 @@ export class FakeGossip implements GossipView {
   }
 
   /** Reports that other members return to a query. */
-  reports: readonly MemberReport[] = [];
+  reports: readonly Observation[] = [];
 
-  async ask(names: readonly string[]): Promise<readonly MemberReport[]> {
-    return this.reports.filter(({ name }) => names.includes(name));
+  async ask(names: readonly string[]): Promise<readonly Observation[]> {
+    return this.reports.filter(({ node }) => names.includes(node));
   }
 
   onChange(listener: (change: GossipChange) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
+
+  async ping(name: string): Promise<PingResult> {
+    return this.#members.get(name)?.state === 'alive' ? 'answered' : 'refused';
+  }
+
+  probe(): void {}
 
   onStallHint(): () => void {
     return () => {};
@@ -45,6 +52,7 @@ export class FakeGossip implements GossipView {
       name,
       id: `id-${name}`,
       host: '10.0.0.1',
+      port: 8301,
       datacenter: 'dc1',
       state: 'alive',
       incarnation: 1,

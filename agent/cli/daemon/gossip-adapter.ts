@@ -1,16 +1,19 @@
 /** The gossip members in the form that the server needs. Empty until gossip starts: the server listens before that. */
 
-import type { Random } from '../../../proto/host.ts';
-import { isReachable, type MemberReport } from '../../../proto/schema/member-report.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
+import type { Endpoint, Random } from '../../../proto/host.ts';
+import type { Observation } from '../../../proto/rpc.ts';
+import { isReachable, type PingResult } from '../../../proto/schema/member-report.ts';
 import type { GossipChange, GossipMember, GossipView } from '../../../server/gossip-view.ts';
-import type { Member, Membership } from '../../gossip/membership.ts';
+import type { Member } from '../../gossip/membership.ts';
 import { queryMembers } from '../../gossip-events/member-reports.ts';
 import { decodeStallEvent } from '../../gossip-events/stall-event.ts';
+import type { GossipMembership } from '../../gossip-runtime/gossip-client.ts';
 import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
 
 export class DeferredGossipView implements GossipView {
   readonly #random: Pick<Random, 'unit'>;
-  #membership: Membership | null = null;
+  #membership: GossipMembership | null = null;
   readonly #listeners = new Set<(change: GossipChange) => void>();
   readonly #stallListeners = new Set<(node: string) => void>();
 
@@ -18,10 +21,13 @@ export class DeferredGossipView implements GossipView {
     this.#random = random;
   }
 
-  attach(membership: Membership): void {
+  attach(membership: GossipMembership): void {
     this.#membership = membership;
     membership.onChange(({ member, evidence }) => {
       for (const listener of this.#listeners) listener({ member: seen(member), evidence });
+    });
+    membership.onSuspect((member) => {
+      for (const listener of this.#listeners) listener({ member: seen(member), evidence: null });
     });
     membership.onUserEvent((event) => {
       const stall = decodeStallEvent(event);
@@ -38,8 +44,18 @@ export class DeferredGossipView implements GossipView {
     return member === undefined ? undefined : seen(member);
   }
 
-  async ask(names: readonly string[]): Promise<readonly MemberReport[]> {
+  async ask(names: readonly string[]): Promise<readonly Observation[]> {
     return this.#membership === null ? [] : await queryMembers(this.#membership, this.#random, names);
+  }
+
+  async ping(name: string, address: Endpoint): Promise<PingResult> {
+    if (this.#membership === null) throw new ExpectedError('BUSY', 'gossip has not started yet');
+    return this.#membership.ping(name, address);
+  }
+
+  probe(name: string): void {
+    // This fails only while the agent stops.
+    this.#membership?.probe(name).catch(() => {});
   }
 
   onChange(listener: (change: GossipChange) => void): () => void {
@@ -55,18 +71,21 @@ export class DeferredGossipView implements GossipView {
 
 function seen(member: Member): GossipMember {
   const { name, tags, address, state, incarnation, sinceMs } = member;
+  // A service manager may restart the agent before any probe has failed.
+  const isExiting = tags.rc_exit !== undefined && isReachable(member);
   return {
     name,
     id: tags.id ?? '',
     isRollcall: tags.rc_gossip !== undefined,
     copyOf: tags.rc_copy_of,
     host: address.host,
+    port: address.port,
     datacenter: tags.dc ?? '',
-    // A service manager may restart the agent before any probe has failed.
-    state: tags.rc_exit !== undefined && isReachable(member) ? 'failed' : state,
+    state: isExiting ? 'failed' : state,
     exitReason: tags.rc_exit,
     incarnation,
-    sinceMs,
+    // Gossip has no time for a change of tags, so the exit counts as happening now.
+    sinceMs: isExiting ? Number.MAX_SAFE_INTEGER : sinceMs,
     server: serverAddressFromTags(member),
   };
 }

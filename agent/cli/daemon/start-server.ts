@@ -44,7 +44,7 @@ export async function startServer(
       datacenter: config.datacenter,
       expect: config.bootstrapExpect,
       consensus: { tickMs: tickMs * config.raftMultiplier },
-      reconcile: { reconnectTimeoutMs: config.reconnectTimeoutMs },
+      liveness: { reconnectTimeoutMs: config.reconnectTimeoutMs },
       retention: { eventsMax: config.eventsKeptMax, ageMs: config.eventsKeptMs },
       acl: config.acl && {
         defaultPolicy: config.acl.defaultPolicy,

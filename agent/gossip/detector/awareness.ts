@@ -13,6 +13,9 @@ export class Awareness {
   #score = 0;
   #worstStall = { ms: 0, atMs: 0 };
   #lastPacketMs = 0;
+  /** Probes since then that were answered over TCP. */
+  #tcpAcks = 0;
+  #lastTcpAckMs = 0;
 
   /** With `maxMultiplier` 8 the score is at most 7, and timeouts are at most eight times as long. */
   constructor(maxMultiplier: number) {
@@ -48,11 +51,22 @@ export class Awareness {
 
   onPacketReceived(nowMs: number): void {
     this.#lastPacketMs = nowMs;
+    this.#tcpAcks = 0;
   }
 
-  /** Time since the last packet from any member. */
+  onTcpAck(nowMs: number): void {
+    this.#lastTcpAckMs = nowMs;
+    this.#tcpAcks += 1;
+  }
+
+  /** Members answer over TCP, and no packet arrives. */
+  get isUdpBlocked(): boolean {
+    return this.#tcpAcks >= 2;
+  }
+
+  /** Time since the last packet or TCP ack from any member. */
   silenceMs(nowMs: number): number {
-    return nowMs - this.#lastPacketMs;
+    return nowMs - Math.max(this.#lastPacketMs, this.#lastTcpAckMs);
   }
 
   /** The longest stall within the last minute, in milliseconds; 0 without one. */

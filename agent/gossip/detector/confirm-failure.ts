@@ -25,6 +25,7 @@ export class FailureConfirmation {
   readonly #options: FailureConfirmationOptions;
   readonly #graceTimers = new Map<number, Timer>();
   readonly #probes = new Map<number, Probe>();
+  readonly #earlyProbes = new Map<number, Probe>();
 
   constructor(options: FailureConfirmationOptions) {
     this.#options = options;
@@ -48,6 +49,27 @@ export class FailureConfirmation {
     });
   }
 
+  /**
+   * Probes a member out of turn. Only a closed port raises a suspicion, because a server that is cut off loses all its connections.
+   */
+  onConnectionClosed(number: number): void {
+    const { config, localNode, members, memberUpdates } = this.#options;
+    if (this.#earlyProbes.has(number) || this.#earlyProbes.size >= pendingMax) return;
+    const target = members.record(number);
+    const incarnation = members.incarnation(number);
+    const onDone = (result: ProbeResult) => {
+      this.#earlyProbes.delete(number);
+      if (!isRefused(result) || result.refusedMs === null) return;
+      memberUpdates.suspectNode(
+        { type: 'suspect', incarnation, node: target.name, from: localNode.name },
+        result.evidence,
+      );
+      // The process ended one TCP ping delay before the refusal, and the helpers of the last probe wait for another one.
+      this.onPortClosed(number, result.refusedMs - 2 * config.tcpPingDelayMs);
+    };
+    this.#earlyProbes.set(number, new Probe({ ...this.#options, target, mode: 'normal', onDone }));
+  }
+
   /** The suspect's process has been gone since `refusedMs`: enough members got "connection refused". */
   onPortClosed(number: number, refusedMs: number): void {
     const { config, counters, memberUpdates, timers } = this.#options;
@@ -67,7 +89,7 @@ export class FailureConfirmation {
 
   stop(): void {
     for (const timer of this.#graceTimers.values()) timer.cancel();
-    for (const probe of this.#probes.values()) probe.stop();
+    for (const probe of [...this.#probes.values(), ...this.#earlyProbes.values()]) probe.stop();
     this.#graceTimers.clear();
     this.#probes.clear();
   }
@@ -76,7 +98,11 @@ export class FailureConfirmation {
   #isDeaf({ maxMs, number, startedMs }: Suspicion): boolean {
     const { awareness, config, localNode, members, timers } = this.#options;
     const nowMs = timers.nowMs();
-    if (awareness.silenceMs(nowMs) < deafAfterProbes * config.probeIntervalMs) return false;
+    // Without UDP only its own probes bring answers, and they become rarer with the health score.
+    const intervalMs = awareness.isUdpBlocked
+      ? awareness.scaleTimeout(config.probeIntervalMs)
+      : config.probeIntervalMs;
+    if (awareness.silenceMs(nowMs) < deafAfterProbes * intervalMs) return false;
     if (nowMs - startedMs >= deafTimeouts * maxMs) return false;
     return members.order.some(
       (other) => other !== localNode.number && other !== number && members.state(other) === 'alive',

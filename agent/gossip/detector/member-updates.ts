@@ -185,7 +185,9 @@ export class MemberUpdates {
   }
 
   #newSuspicion(number: number, { incarnation, from }: Suspect, evidence: ProbeEvidence | null): Suspicion {
-    const { callbacks, config, members, random, timers } = this.#options;
+    const { awareness, callbacks, config, members, random, timers } = this.#options;
+    // Without UDP, no confirmation can arrive and shorten the timeout.
+    const maxMultiplier = config.suspicionMaxTimeoutMultiplier / (awareness.isUdpBlocked ? 2 : 1);
     const minMs = suspicionMinMs(config.suspicionMultiplier, members.count, config.probeIntervalMs);
     return new Suspicion({
       number,
@@ -193,7 +195,7 @@ export class MemberUpdates {
       suspectedBy: from,
       evidence,
       minMs,
-      maxMs: minMs * config.suspicionMaxTimeoutMultiplier,
+      maxMs: minMs * Math.max(1, maxMultiplier),
       confirmationsRequired: confirmationsRequired(config.suspicionMultiplier, members.count),
       config,
       timers,

@@ -13,6 +13,8 @@ export interface ProbeLoopOptions extends Omit<ProbeOptions, 'target' | 'mode' |
   readonly memberUpdates: MemberUpdates;
   readonly failureConfirmation: FailureConfirmation;
   readonly onDirectAck: (member: MemberRecord, rttMs: number, payload: Uint8Array | null) => void;
+  /** Neither over UDP nor over TCP. */
+  readonly onNoDirectAnswer: (member: MemberRecord) => void;
   /** Dead and left members were removed from the member table. */
   readonly onReaped: (reaped: readonly ReapedNode[]) => void;
 }
@@ -51,7 +53,7 @@ export class ProbeLoop {
   };
 
   #probe(number: number): void {
-    const { awareness, counters, members, onDirectAck } = this.#options;
+    const { awareness, counters, members, onDirectAck, onNoDirectAnswer } = this.#options;
     const target = members.record(number);
     counters.add('probes');
     this.#current = new Probe({
@@ -60,6 +62,7 @@ export class ProbeLoop {
       mode: 'normal',
       onDone: (result) => {
         this.#current = null;
+        if (result.direct === null && result.evidence.tcp !== 'answered') onNoDirectAnswer(target);
         if (!result.answered) return this.#onFailed(target, result);
         awareness.onProbeSucceeded();
         if (result.direct === null) return;

@@ -174,7 +174,11 @@ export class Probe implements AckHandler {
 
   #onTimeout(): void {
     const answered = this.#tcpPing.result === 'answered';
-    if (answered) this.#options.counters.add('probes_answered_by_tcp_only');
+    const { awareness, counters, timers } = this.#options;
+    if (answered) {
+      counters.add('probes_answered_by_tcp_only');
+      awareness.onTcpAck(timers.nowMs());
+    }
     this.#finish(answered, null);
   }
 

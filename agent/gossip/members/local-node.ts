@@ -45,6 +45,11 @@ export class LocalNode {
     return this.#record;
   }
 
+  /** It leaves, or has announced that it exits because of an error. */
+  get isStopping(): boolean {
+    return this.status !== 'present' || this.#record.tags.has('rc_exit');
+  }
+
   setMeta(meta: Uint8Array): void {
     this.#record = this.#intern(meta);
   }

@@ -45,7 +45,7 @@ export function shapeCheck(row: CheckRow, pending: PendingStatus): ApiCheck {
     Node: row.node,
     CheckID: row.id,
     Name: row.name,
-    Status: consulStatus(row.status, pending),
+    Status: consulStatus(row.status, pending, row.id),
     Notes: row.notes,
     Output: row.output,
     ServiceID: row.serviceId,

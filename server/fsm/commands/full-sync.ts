@@ -3,9 +3,12 @@
  * over. Events of corrections have the cause `sync`, which shows operators that a change had been missed.
  */
 
-import { checkRowError, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
+import {
+  checkRowError,
+  isLivenessCheckId,
+  isReservedServiceId,
+} from '../../../proto/schema/built-in-checks.ts';
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
-import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
@@ -57,7 +60,7 @@ function repairChecks(change: Change, node: string, body: SyncBody): number {
   const ids = new Set(own.map((check) => check.id));
   let repairs = 0;
   for (const { id } of change.catalog.checksOf(node)) {
-    if (!ids.has(id) && id !== serfHealth && removeCheck(change, node, id, meta)) repairs += 1;
+    if (!ids.has(id) && !isLivenessCheckId(id) && removeCheck(change, node, id, meta)) repairs += 1;
   }
   for (const check of own) {
     if (putCheck(change, checkInput(change, node, check), meta, 'ofStatus')) repairs += 1;

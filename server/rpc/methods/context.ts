@@ -7,14 +7,20 @@ import type { AclReset } from '../../acl/reset-file.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { ForwardToLeader } from '../../consensus/forward-to-leader.ts';
+import type { GossipView } from '../../gossip-view.ts';
 import type { AgentConnection } from '../../host.ts';
 import type { LeaderTasks } from '../../leader/leader-tasks.ts';
+import type { LeaderPeriods } from '../../liveness/leader-periods.ts';
 import type { NotifyPorts } from '../../notify/notify-task.ts';
 import type { ServerMonitor } from '../../self-monitoring/server-monitor.ts';
 
 export interface MethodContext {
   readonly id: ServerId;
+  /** Node name of this server. */
+  readonly name: string;
   readonly clock: Clock;
+  readonly gossip: GossipView;
+  readonly leaderPeriods: LeaderPeriods;
   readonly leader: ForwardToLeader;
   /** Null while this server is in no cluster. */
   consensus(): Consensus | null;

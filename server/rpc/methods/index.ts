@@ -9,6 +9,7 @@ import { clusterMethods } from './cluster.ts';
 import { cursorMethods } from './cursors.ts';
 import { eventMethods } from './events.ts';
 import { journalMethods } from './journal.ts';
+import { livenessMethods } from './liveness.ts';
 import { nodeClaimMethods } from './node-claim.ts';
 import { notifyMethods } from './notify.ts';
 import { operatorMethods } from './operator.ts';
@@ -26,6 +27,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...cursorMethods,
   ...eventMethods,
   ...journalMethods,
+  ...livenessMethods,
   ...nodeClaimMethods,
   ...notifyMethods,
   ...operatorMethods,

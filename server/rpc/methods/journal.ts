@@ -1,9 +1,8 @@
 /** Journals of agents, and the comparisons of anti-entropy. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
-import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
+import { isLivenessCheckId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { hashRows } from '../../../proto/schema/rows-digest.ts';
 import { journalRpc } from '../../../proto/schema/rpc/journal.ts';
@@ -28,7 +27,7 @@ export const journalMethods = defineMethods(journalRpc, {
       const receivedMs = clock.nowMs();
       const lateMs = params.sentAtMs === undefined ? 0 : clock.wallMs() - params.sentAtMs;
       if (Math.abs(lateMs) > lateMsMax) return { revision: 0, lateMs };
-      await leaderTasksOf(context).reconcile.ensureNode(params.identity);
+      await leaderTasksOf(context).liveness().ensureNode(params.identity);
       const { sentAtMs: _, ...body } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
       const { revision } = await consensus.raftNode.propose({ kind: 'journal', v: 1, ...body });
       if (revision >= (params.records[0]?.revision ?? 0)) synced(context, params.identity);
@@ -56,7 +55,7 @@ export const journalMethods = defineMethods(journalRpc, {
     readBarrier: 'default',
     handle: async (params, { context, consensus }) => {
       const { identity } = params;
-      await leaderTasksOf(context).reconcile.ensureNode(identity);
+      await leaderTasksOf(context).liveness().ensureNode(identity);
       // Its services and checks were removed when it left. The comparison makes sense only after gossip has reported it as
       // alive.
       if (consensus.fsm.state.catalog.node(identity.node)?.state === 'left') {
@@ -101,7 +100,7 @@ function digestOf(catalog: Catalog, row: NodeRow): string {
     .map(({ node: _node, createIndex: _created, modifyIndex: _modified, ...own }) => own);
   const checks = catalog
     .checksOf(row.name)
-    .filter(({ id }) => id !== serfHealth)
+    .filter(({ id }) => !isLivenessCheckId(id))
     .map(({ id, name, notes, status, serviceId, type, definition }) => {
       return { id, name, notes, status, serviceId, type, definition };
     });

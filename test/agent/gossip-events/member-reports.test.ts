@@ -30,7 +30,16 @@ function server(known: readonly Member[], others: readonly string[]) {
 test('members report the state of a node and its age', async () => {
   const { ask } = server([member('web-1', { state: 'failed', sinceMs: nowMs - 7_000 })], ['db-1']);
   expect(await ask(['web-0', 'web-1'])).toEqual([
-    { name: 'web-1', id: 'id-web-1', state: 'failed', agoMs: 7_000, from: 'db-1' },
+    {
+      node: 'web-1',
+      nodeId: 'id-web-1',
+      incarnation: 1,
+      state: 'failed',
+      fromAgoMs: 7_000,
+      untilAgoMs: null,
+      observer: 'db-1',
+      evidence: null,
+    },
   ]);
 });
 
@@ -43,7 +52,7 @@ test('queries and responses for many nodes with long names fit into the limits o
     known,
     Array.from({ length: 20 }, (_, n) => `db-${n}`),
   );
-  expect(new Set((await ask(names)).map(({ name }) => name))).toEqual(new Set(names));
+  expect(new Set((await ask(names)).map(({ node }) => node))).toEqual(new Set(names));
   for (const { name, nodes, payload } of queries) {
     expect(name).toBe(membersQuery);
     expect(nodes).toHaveLength(5);

@@ -5,6 +5,7 @@ import { WholeSystem } from '../../sim/system/cluster.ts';
 import type { SystemHost } from '../../sim/system/host.ts';
 import { until } from '../cluster.ts';
 import { identityOf } from '../fsm-harness.ts';
+import { observed } from '../liveness/fixtures.ts';
 import { deleteToken, putToken, writeNode } from './tokens.ts';
 
 const acl = { defaultPolicy: 'deny', downPolicy: 'deny', keepsTokens: false, tokenTtlMs: 0 } as const;
@@ -96,7 +97,7 @@ test.each([
   expect(await output('a1')).toContain('TCP connect');
   const journal = { identity: identityOf(name, nodeId), journalId: 'j', records: [] };
   await expect(wait(stolen.call('journal.deliver', journal))).rejects.toMatchObject(denied);
-  await expect(wait(stolen.call('gossip.absences', { absences: [] }))).rejects.toMatchObject(denied);
+  await expect(wait(stolen.call('liveness.observe', { observations: [] }))).rejects.toMatchObject(denied);
   const checks = () => agent.api!.local.checks().map(({ id }) => id);
   const before = checks();
   expect((await wait(stolen.call('node.claim', claimOf('a1', nodeId)))).holder?.node).toBe('a1');
@@ -126,15 +127,11 @@ test('a node id that is not in the catalog yet is held only with a token for the
 test('an agent cannot report a failure in the name of another one', async () => {
   const { agent, wait, pose } = await start();
   const stolen = await pose('stolen', 'id-stolen', 'stolen');
-  const absence = {
-    node: 'a1',
-    nodeId: idOf(agent),
-    state: 'failed',
-    goneAgoMs: 2,
-    returnedAgoMs: 1,
-  } as const;
-  const report = (declaredBy: string) =>
-    wait(stolen.call('gossip.absences', { absences: [{ ...absence, evidence: { declaredBy } }] }));
+  const report = (declaredBy: string, observer = 'stolen') => {
+    const observation = observed('a1', { nodeId: idOf(agent), observer, evidence: { declaredBy } });
+    return wait(stolen.call('liveness.observe', { observations: [observation] }));
+  };
+  await expect(report('stolen', 's1')).rejects.toMatchObject(denied);
   await expect(report('s1')).rejects.toMatchObject(denied);
   await expect(report('stolen')).resolves.toEqual({});
 });

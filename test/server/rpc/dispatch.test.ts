@@ -6,6 +6,7 @@ import type { ParamsOf, RpcMethod, RpcPeer } from '../../../proto/rpc.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { identityOf, membershipOf } from '../fsm-harness.ts';
+import { observed } from '../liveness/fixtures.ts';
 import { deleteToken, management, putToken, tokenOf, writeNode } from './tokens.ts';
 
 const web: RpcPeer = { kind: 'agent', node: 'web-1', nodeId: 'id-web-1', clusterId: '' };
@@ -85,13 +86,13 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'events.history': [ownNode, { node, check: '', sinceMs: 0 }],
   'events.read': [managers, { after: 0, logId: '', filter, cursor: 'mail' }],
   'events.serviceHistory': [managers, { name: 'shop', sinceMs: 0 }],
-  'gossip.absences': [agents, { absences: [] }],
-  'gossip.evidence': [ownNode, { node: 'x', nodeId: 'x', incarnation: 1, evidence: { declaredBy: node } }],
   'journal.compare': [ownNode, { ...journal, services: [], checks: [] }],
   'journal.deliver': [ownNode, { ...journal, records: [] }],
   'journal.digest': [ownNode, { ...journal, digest: '' }],
   'leader.time': [anyone, {}],
   'leader.transfer': [operators, { to: 'x' }],
+  'liveness.observe': [ownNode, { observations: [observed('x', { observer: node })] }],
+  'liveness.probe': [servers, { ...member, ping: null }],
   'node.claim': [anyone, { claim, isVerified: false }],
   'notify.acknowledge': [operators, { incident: 'x', node: '', check: '', by: 'me', signature: null }],
   'notify.failed': [readers, {}],

@@ -96,7 +96,7 @@ export class ServerCluster {
       expect,
       consensus,
       autopilot,
-      reconcile: { compareIntervalMs },
+      liveness: { compareIntervalMs },
       holdMs,
     };
     const server: SimServer = new SimServer(idOf(name), {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { WholeSystem } from './cluster.ts';
 import { notConverged } from './convergence.ts';
 
-test.fails('a follower that was cut off and leads 2 s after the repair logs no host of the majority as failed', async () => {
+test('a follower that was cut off and leads 2 s after the repair logs no host of the majority as failed', async () => {
   const system = await WholeSystem.create({ seed: 'stale leader', servers: 3, agents: 6 });
   system.start();
   await system.clock.settleFor(20_000);

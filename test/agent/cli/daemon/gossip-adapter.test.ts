@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { DeferredGossipView } from '../../../../agent/cli/daemon/gossip-adapter.ts';
-import type { Member, Membership, MembershipChange } from '../../../../agent/gossip/membership.ts';
+import type { Member, MembershipChange } from '../../../../agent/gossip/membership.ts';
+import type { GossipMembership } from '../../../../agent/gossip-runtime/gossip-client.ts';
 import type { GossipChange } from '../../../../server/gossip-view.ts';
 
 const member: Member = {
@@ -19,8 +20,9 @@ function fakeMembership() {
     members: () => [member],
     member: (name: string) => (name === member.name ? member : undefined),
     onChange: (listener: (change: MembershipChange) => void) => listeners.push(listener),
+    onSuspect: () => () => {},
     onUserEvent: () => () => {},
-  } as unknown as Membership;
+  } as unknown as GossipMembership;
   return {
     membership,
     emit: (change: MembershipChange) => listeners.forEach((listener) => void listener(change)),
@@ -36,6 +38,7 @@ test('the gossip view is empty before gossip starts, and has the members afterwa
     id: 'f00',
     isRollcall: false,
     host: '10.0.0.1',
+    port: 8301,
     datacenter: 'dc1',
     state: 'alive',
     incarnation: 4,

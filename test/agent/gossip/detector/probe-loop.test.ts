@@ -32,6 +32,7 @@ function make(options: HarnessOptions = {}) {
     memberUpdates,
     failureConfirmation,
     onDirectAck: ({ name }) => answered.push(name),
+    onNoDirectAnswer: () => {},
     onReaped: (nodes) => reaped.push(...nodes),
   });
   const pings = () => sim.sent.filter(({ messages }) => messages[0]?.type === 'ping');

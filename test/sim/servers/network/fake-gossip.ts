@@ -39,7 +39,9 @@ export class FakeGossip {
 
   /** The view of the current process of this host. It is updated until the process ends. */
   listen(self: FakeMember): FakeGossipView {
-    const view = new FakeGossipView(self);
+    const view = new FakeGossipView(self, (name) =>
+      this.members.some(({ host }) => host.name === name && host.running && this.#bothWays(self.host, host)),
+    );
     const { host } = self;
     const { starts } = host;
     const update = () => {
@@ -81,11 +83,13 @@ interface SeenMember {
 
 export class FakeGossipView implements GossipView {
   readonly self: FakeMember;
+  readonly #answers: (name: string) => boolean;
   readonly #seen = new Map<string, SeenMember>();
   readonly #listeners = new Set<(newEvents: GossipChange) => void>();
   #members: readonly GossipMember[] | null = null;
 
-  constructor(self: FakeMember) {
+  constructor(self: FakeMember, answers: (name: string) => boolean) {
+    this.#answers = answers;
     this.self = self;
   }
 
@@ -101,6 +105,12 @@ export class FakeGossipView implements GossipView {
   async ask(): Promise<readonly []> {
     return [];
   }
+
+  async ping(name: string): Promise<'answered' | 'timeout'> {
+    return this.#answers(name) ? 'answered' : 'timeout';
+  }
+
+  probe(): void {}
 
   onStallHint(): () => void {
     return () => {};
@@ -121,6 +131,7 @@ export class FakeGossipView implements GossipView {
       name: host.name,
       id,
       host: host.site,
+      port: 8301,
       datacenter: 'dc1',
       state: 'alive',
       incarnation: host.starts,

@@ -1,45 +1,35 @@
 import { beforeEach, expect, test } from 'vitest';
-import type { NodeAbsence } from '../../../proto/rpc.ts';
-import { MissedAbsences } from '../../../server/leader/missed-absences.ts';
+import type { Observation } from '../../../proto/rpc.ts';
+import type { LivenessContext } from '../../../server/liveness/context.ts';
+import { PastAbsences } from '../../../server/liveness/past-absences.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { checkOf, FsmHarness, put } from '../fsm-harness.ts';
+import { contextOf, observed } from './fixtures.ts';
 
-let term: AbortController;
+let context: LivenessContext;
 let clock: VirtualClock;
 let harness: FsmHarness;
-let absences: MissedAbsences;
+let absences: PastAbsences;
 
 /** A server that has run for an hour and has just become leader. */
 beforeEach(async () => {
-  term = new AbortController();
   clock = new VirtualClock();
   harness = new FsmHarness();
   harness.timeMs = clock.wallMs();
   harness.alive('web');
-  absences = new MissedAbsences({
-    clock,
-    state: () => harness.fsm.state,
-    propose: async (body) => void harness.commit(body),
-  });
+  context = contextOf(clock, harness);
   await clock.settleFor(3_600_000);
   harness.newEvents();
 });
 
-function absenceOf(goneAgoMs: number, returnedAgoMs: number): NodeAbsence {
-  return {
-    node: 'web',
-    nodeId: 'id-web',
-    state: 'failed',
-    goneAgoMs,
-    returnedAgoMs,
-    evidence: { reason: 'silence' },
-  };
+function absenceOf(fromAgoMs: number, untilAgoMs: number): Observation {
+  return observed('web', { fromAgoMs, untilAgoMs, evidence: { reason: 'silence' } });
 }
 
 const agoOf = (text: string) => clock.wallMs() - Date.parse(text);
 
 test('an absence before this server led becomes two events with their own times', async () => {
-  absences.start(term.signal);
+  absences = new PastAbsences(context);
   await absences.receive([absenceOf(60_000, 20_000)], true);
   const [failed, recovered] = harness.events;
   expect(failed).toMatchObject({
@@ -56,7 +46,7 @@ test('an absence before this server led becomes two events with their own times'
 test('a node that left and rejoined loses its rows and gets them back', async () => {
   harness.journal('web', [put(1, checkOf('http'))]);
   harness.newEvents();
-  absences.start(term.signal);
+  absences = new PastAbsences(context);
   await absences.receive([{ ...absenceOf(60_000, 20_000), state: 'left', evidence: null }], true);
   expect(harness.events.slice(-3).map(({ Cause, ObservedAt }) => [Cause, agoOf(ObservedAt)])).toEqual([
     ['late', 60_000],
@@ -72,7 +62,7 @@ test('a node that left and rejoined loses its rows and gets them back', async ()
 });
 
 test('reports of several agents emit each event once', async () => {
-  absences.start(term.signal);
+  absences = new PastAbsences(context);
   const [first, second] = [absenceOf(60_000, 50_000), absenceOf(40_000, 20_000)];
   await absences.receive([second], true);
   await absences.receive([absenceOf(59_500, 49_000), absenceOf(40_700, 20_300)], true);
@@ -86,14 +76,13 @@ test('an absence that an earlier leader wrote is not written again', async () =>
   harness.alive('web');
   await clock.settleFor(30_000);
   harness.newEvents();
-  absences.start(term.signal);
+  absences = new PastAbsences(context);
   await absences.receive([absenceOf(30_000, 28_000)], true);
   expect(harness.newEvents()).toEqual([]);
 });
 
 test('reports of other agents are ignored for times that this server observed', async () => {
-  await expect(absences.receive([absenceOf(60_000, 20_000)], true)).rejects.toThrow();
-  absences.start(term.signal);
+  absences = new PastAbsences(context);
   await absences.receive([absenceOf(60_000, 20_000)], false);
   await clock.settleFor(60_000);
   await absences.receive([absenceOf(30_000, 20_000)], true);
@@ -106,12 +95,8 @@ test('nodes that an earlier leader saw alive did not fail, although a server wit
   harness.timeMs = clock.wallMs();
   harness.alive('db');
   harness.newEvents();
-  absences = new MissedAbsences({
-    clock,
-    state: () => harness.fsm.state,
-    propose: async (body) => void harness.commit(body),
-  });
-  absences.start(term.signal);
+  context = contextOf(clock, harness);
+  absences = new PastAbsences(context);
   await absences.receive([absenceOf(300_000, 1_000)], false);
   await absences.receive([absenceOf(300_000, 1_000)], true);
   expect(harness.newEvents()).toEqual([]);
@@ -123,9 +108,30 @@ test('a failure that is in the log is not written again when this server learned
   harness.timeMs = clock.wallMs();
   harness.failed('web');
   await clock.settleFor(50_000);
-  absences.start(term.signal);
+  absences = new PastAbsences(context);
   harness.alive('web');
   harness.newEvents();
   await absences.receive([absenceOf(30_000, 10_000)], true);
+  expect(harness.newEvents()).toEqual([]);
+});
+
+test.each([
+  ['had a leader', { leaderPeriods: [{ fromAgoMs: 90_000, untilAgoMs: 3_000 }] }],
+  ['saw the node alive', { observation: observed('web', { state: 'alive', fromAgoMs: 90_000 }) }],
+])('an absence is not written if another server %s at that time', async (_, known) => {
+  const probe: typeof context.probe = async (...args) => ({
+    ...(await context.probe(...args)),
+    ...(args[0] === 's2' && known),
+  });
+  await new PastAbsences({ ...context, probe }).receive([absenceOf(40_000, 1_000)], true);
+  expect(harness.newEvents()).toEqual([]);
+});
+
+test('what an observer saw while it was absent itself is not written', async () => {
+  harness.timeMs = clock.wallMs() - 42_000;
+  harness.alive('db-1');
+  harness.failed('db-1');
+  harness.newEvents();
+  await new PastAbsences(context).receive([absenceOf(40_000, 1_000)], true);
   expect(harness.newEvents()).toEqual([]);
 });

@@ -1,15 +1,15 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Evidence, MembershipChange } from '../../../agent/gossip/membership.ts';
-import { AbsenceReporter } from '../../../agent/server-client/absence-reporter.ts';
+import { ObservationReporter } from '../../../agent/server-client/observation-reporter.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { NodeAbsence, Rpc } from '../../../proto/rpc.ts';
+import type { Observation, Rpc } from '../../../proto/rpc.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
 let clock: VirtualClock;
 let hasLeader: boolean;
 /** Calls wait for it. */
 let election: Promise<void>;
-let reported: NodeAbsence[][];
+let reported: Observation[][];
 /** Nodes for whose failure evidence was sent. */
 let evidenceFor: string[];
 
@@ -22,15 +22,16 @@ beforeEach(() => {
 });
 
 function make(isServer = false) {
-  const call = async (method: string, { absences }: { absences: NodeAbsence[] }) => {
+  const call = async (_method: string, { observations = [] }: { observations?: Observation[] }) => {
     if (!hasLeader) throw new ExpectedError('NO_LEADER');
     await election;
-    if (method === 'gossip.absences') reported.push(absences);
+    const ended = observations.filter(({ untilAgoMs }) => untilAgoMs !== null);
+    if (ended.length > 0) reported.push(ended);
+    for (const { node, evidence } of observations) if (evidence !== null) evidenceFor.push(node);
     return {};
   };
-  const send = (_method: string, { node }: { node: string }) => void evidenceFor.push(node);
-  const rpc = { call, send } as unknown as Rpc;
-  return new AbsenceReporter({ clock, rpc, isServer });
+  const rpc = { call } as unknown as Rpc;
+  return new ObservationReporter({ clock, rpc, node: 'db', isServer });
 }
 
 function changeOf(
@@ -48,7 +49,6 @@ test('an absence without a leader is kept until a leader has accepted it, with i
   const reporter = make();
   hasLeader = false;
   reporter.receive(changeOf('failed', 'web', { reason: 'silence' }));
-  expect(evidenceFor).toEqual(['web']);
   await clock.settleFor(60_000);
   reporter.receive(changeOf('recovered', 'web'));
   await clock.settleFor(120_000);
@@ -58,8 +58,8 @@ test('an absence without a leader is kept until a leader has accepted it, with i
   expect(reported).toHaveLength(1);
   const [absence] = reported[0]!;
   expect(absence).toMatchObject({ node: 'web', nodeId: 'id-web', evidence: { reason: 'silence' } });
-  expect(absence!.returnedAgoMs).toBeGreaterThanOrEqual(120_000);
-  expect(absence!.goneAgoMs - absence!.returnedAgoMs).toBe(60_000);
+  expect(absence!.untilAgoMs).toBeGreaterThanOrEqual(120_000);
+  expect(absence!.fromAgoMs - absence!.untilAgoMs!).toBe(60_000);
   await clock.settleFor(60_000);
   expect(reported).toHaveLength(1);
 });
@@ -99,7 +99,7 @@ test('a server reports a node that left and joined again; a client agent does no
     reporter.receive(changeOf('joined', 'web'));
     await clock.settleFor(5_000);
   }
-  expect(reported).toMatchObject([[{ node: 'web', state: 'left', goneAgoMs: 32_000, returnedAgoMs: 2_000 }]]);
+  expect(reported).toMatchObject([[{ node: 'web', state: 'left', fromAgoMs: 32_000, untilAgoMs: 2_000 }]]);
 });
 
 test('a failed node that an operator declared as left has had one absence', async () => {
@@ -128,7 +128,7 @@ test('the age of an absence includes the time in which its report waited for an 
   await clock.settleFor(1_000);
   reporter.receive(changeOf('recovered', 'web'));
   await clock.settleFor(10_000);
-  expect(reported.flat()).toMatchObject([{ goneAgoMs: 9_000, returnedAgoMs: 8_000 }]);
+  expect(reported.flat()).toMatchObject([{ fromAgoMs: 9_000, untilAgoMs: 8_000 }]);
 });
 
 test('an absence whose start and end arrive together after a pause is not reported', async () => {
@@ -137,4 +137,17 @@ test('an absence whose start and end arrive together after a pause is not report
   reporter.receive(changeOf('recovered', 'web'));
   await clock.settleFor(10_000);
   expect(reported).toEqual([]);
+});
+
+test('evidence is sent at once, and again if no leader got it', async () => {
+  const reporter = make();
+  reporter.receive(changeOf('failed', 'web-1', { reason: 'timeout' }));
+  await clock.settleFor(1);
+  hasLeader = false;
+  reporter.receive(changeOf('failed', 'web-2', { reason: 'timeout' }));
+  await clock.settleFor(30_000);
+  expect(evidenceFor).toEqual(['web-1']);
+  hasLeader = true;
+  await clock.settleFor(60_000);
+  expect(evidenceFor).toEqual(['web-1', 'web-2']);
 });

@@ -1,10 +1,12 @@
 import { beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
+import type { NodeProbe, Observation } from '../../../proto/rpc.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
-import { Reconcile } from '../../../server/leader/reconcile.ts';
+import { Liveness } from '../../../server/liveness/liveness.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
-import { FakeGossip, silent } from '../fakes.ts';
+import { FakeGossip } from '../fakes.ts';
 import { checkOf, FsmHarness, identityOf, put } from '../fsm-harness.ts';
+import { contextOf, observed } from './fixtures.ts';
 
 const hourMs = 60 * 60 * 1000;
 
@@ -15,7 +17,9 @@ let harness: FsmHarness;
 let proposed: string[];
 /** While set, this server is no leader and every proposal fails. */
 let isDeposed: boolean;
-let reconcile: Reconcile;
+let liveness: Liveness;
+/** By node: what the pings of s1, s2 and s3 return, or why a server does not reply. */
+let results: Record<string, ReadonlyArray<NodeProbe['result'] | 'down' | 'paused'>>;
 
 beforeEach(() => {
   term = new AbortController();
@@ -24,16 +28,26 @@ beforeEach(() => {
   harness = new FsmHarness();
   proposed = [];
   isDeposed = false;
-  reconcile = new Reconcile({
-    gossip,
-    clock,
-    logger: silent,
-    datacenter: 'dc1',
-    elapsedMs: () => clock.nowMs(),
-    state: () => harness.fsm.state,
-    propose,
-  });
+  results = {};
+  harness.timeMs = clock.wallMs() - hourMs;
 });
+
+function lead(): void {
+  const context = contextOf(clock, harness, gossip);
+  const probe: typeof context.probe = async (server, params, timeoutMs) => {
+    const result = results[params.node]?.[context.voters().indexOf(server)];
+    if (result === 'down') throw new ExpectedError('CONNECTION_LOST');
+    if (result === 'paused') await new Promise(() => {});
+    if (result === 'timeout') await new Promise<void>((resolve) => clock.after(1_000, resolve));
+    const answer = await context.probe(server, params, timeoutMs);
+    return result === undefined || result === 'paused' ? answer : { ...answer, result };
+  };
+  liveness = new Liveness({ ...context, propose, probe }, term.signal);
+}
+
+function report(fields: Partial<Observation> & { node: string }): void {
+  void liveness.observe([observed(fields.node, fields)], false);
+}
 
 async function propose(body: CommandBody): Promise<void> {
   proposed.push(body.kind);
@@ -50,7 +64,7 @@ test('a new leader compares all nodes at once', async () => {
   gossip.setMember('web-1', { state: 'failed' });
   gossip.setMember('web-2');
   gossip.setMember('web-3');
-  reconcile.start(term.signal);
+  lead();
   await clock.settleFor(1_000);
   expect(harness.newEvents()).toEqual(['node.joined >alive', 'node.failed alive>failed']);
   expect(harness.fsm.state.catalog.node('web-3')).toMatchObject({
@@ -62,7 +76,7 @@ test('a new leader compares all nodes at once', async () => {
 
 test('a leaving member is in the catalog, and its failure is an event', async () => {
   gossip.setMember('web-1', { state: 'leaving' });
-  reconcile.start(term.signal);
+  lead();
   await clock.settleFor(1_000);
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('alive');
   gossip.setMember('web-1', { state: 'failed' });
@@ -72,7 +86,7 @@ test('a leaving member is in the catalog, and its failure is an event', async ()
 
 test('a stopping server that becomes leader does not add its own node again', async () => {
   harness.alive('server-1');
-  reconcile.start(term.signal);
+  lead();
   gossip.setMember('server-1', { state: 'left' });
   await clock.settleFor(1_000);
   gossip.setMember('server-1', { state: 'leaving' });
@@ -81,7 +95,7 @@ test('a stopping server that becomes leader does not add its own node again', as
 });
 
 test('a server that is not leader writes nothing', async () => {
-  reconcile.start(term.signal);
+  lead();
   term.abort();
   gossip.setMember('web-1');
   await clock.settleFor(120_000);
@@ -90,11 +104,11 @@ test('a server that is not leader writes nothing', async () => {
 
 test('a failure waits a moment for the evidence', async () => {
   harness.alive('web-1');
-  reconcile.start(term.signal);
+  lead();
   gossip.setMember('web-1', { state: 'failed' });
   await clock.settleFor(200);
   expect(proposed).toEqual([]);
-  reconcile.receiveEvidence({
+  report({
     node: 'web-1',
     nodeId: 'id-web-1',
     incarnation: 1,
@@ -106,12 +120,16 @@ test('a failure waits a moment for the evidence', async () => {
 
 test('late evidence becomes an event that refers to the failure', async () => {
   harness.alive('web-1');
-  reconcile.start(term.signal);
+  lead();
   gossip.setMember('web-1', { state: 'failed' });
   await clock.settleFor(301);
-  expect(harness.events.at(-1)).toMatchObject({ Kind: 'node.failed', Evidence: null, Offset: 2 });
+  expect(harness.events.at(-1)).toMatchObject({
+    Kind: 'node.failed',
+    Evidence: { Reason: 's1, s2, s3 probed 10.0.0.1: no answer.' },
+    Offset: 2,
+  });
   const dossier = { node: 'web-1', nodeId: 'id-web-1', incarnation: 1, evidence: { tcp: 'refused' } };
-  reconcile.receiveEvidence(dossier);
+  report(dossier);
   await clock.settleFor(1);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.evidence',
@@ -123,8 +141,8 @@ test('late evidence becomes an event that refers to the failure', async () => {
 test('evidence of the local agent and early evidence need no waiting', async () => {
   harness.alive('web-1');
   harness.alive('web-2');
-  reconcile.start(term.signal);
-  reconcile.receiveEvidence({ node: 'web-2', nodeId: 'id-web-2', incarnation: 1, evidence: 'early' });
+  lead();
+  report({ node: 'web-2', nodeId: 'id-web-2', incarnation: 1, evidence: 'early' });
   gossip.setMember('web-1', { state: 'failed' }, 'own');
   gossip.setMember('web-2', { state: 'failed' });
   await clock.settleFor(0);
@@ -137,11 +155,11 @@ test('evidence of the local agent and early evidence need no waiting', async () 
 
 test('a node that refutes while the evidence is awaited is not marked as failed', async () => {
   harness.alive('web-1');
-  reconcile.start(term.signal);
+  lead();
   gossip.setMember('web-1', { state: 'failed' });
   await clock.settleFor(100);
   gossip.setMember('web-1', { state: 'alive', incarnation: 2 });
-  reconcile.receiveEvidence({ node: 'web-1', nodeId: 'id-web-1', incarnation: 1, evidence: 'x' });
+  report({ node: 'web-1', nodeId: 'id-web-1', incarnation: 1, evidence: 'x' });
   await clock.settleFor(1_000);
   expect(proposed).toEqual([]);
 });
@@ -149,15 +167,15 @@ test('a node that refutes while the evidence is awaited is not marked as failed'
 test('evidence alone does not mark a node as failed', async () => {
   harness.alive('web-1');
   gossip.setMember('web-1');
-  reconcile.start(term.signal);
-  reconcile.receiveEvidence({ node: 'web-1', nodeId: 'id-web-1', incarnation: 1, evidence: 'x' });
+  lead();
+  report({ node: 'web-1', nodeId: 'id-web-1', incarnation: 1, evidence: 'x' });
   await clock.settleFor(1_000);
   expect(proposed).toEqual([]);
 });
 
 test('a second failure during the first proposal is not lost', async () => {
   harness.alive('web-1');
-  reconcile.start(term.signal);
+  lead();
   gossip.setMember('web-1', { state: 'failed' }, 'first');
   gossip.setMember('web-1', { state: 'alive', incarnation: 2 });
   await clock.settleFor(0);
@@ -171,9 +189,10 @@ test('a leave is not a failure, and an operator can remove a failed node', async
   harness.alive('web-1');
   harness.alive('web-2');
   harness.failed('web-2');
-  reconcile.start(term.signal);
+  lead();
   gossip.setMember('web-1', { state: 'leaving' });
   gossip.setMember('web-1', { state: 'left' });
+  await clock.settleFor(1);
   gossip.setMember('web-2', { state: 'left' });
   await clock.settleFor(1_000);
   const left = harness.events.filter((event) => event.Kind === 'node.left');
@@ -188,7 +207,7 @@ test('a node that left without a leader gets its event with the time of the leav
   const sinceMs = clock.wallMs();
   gossip.setMember('web-1', { state: 'left', sinceMs });
   await clock.settleFor(20_000);
-  reconcile.start(term.signal);
+  lead();
   await clock.settleFor(1_000);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.left',
@@ -201,7 +220,7 @@ test('when a name moves to another node id, the previous node has failed', async
   harness.alive('web-1', 'old');
   harness.newEvents();
   gossip.setMember('web-1', { id: 'new' });
-  reconcile.start(term.signal);
+  lead();
   await clock.settleFor(1_000);
   expect(harness.newEvents()).toEqual(['node.failed alive>failed', 'node.recovered failed>alive']);
   expect(harness.fsm.state.catalog.node('web-1')).toMatchObject({ id: 'new', life: 2 });
@@ -211,7 +230,7 @@ test('a failed node is reaped after 72 hours', async () => {
   harness.elapsedMs = clock.nowMs();
   harness.alive('web-1');
   harness.failed('web-1');
-  reconcile.start(term.signal);
+  lead();
   await clock.settleFor(71 * hourMs);
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('failed');
   await clock.settleFor(2 * hourMs);
@@ -221,7 +240,7 @@ test('a failed node is reaped after 72 hours', async () => {
 
 test('a node that no member knows fails after a minute', async () => {
   harness.alive('web-1');
-  reconcile.start(term.signal);
+  lead();
   await clock.settleFor(59_000);
   expect(proposed).toEqual([]);
   await clock.settleFor(2_000);
@@ -231,7 +250,7 @@ test('a node that no member knows fails after a minute', async () => {
 test('a proposal that was rejected, as during a leadership transfer, is repeated after 2 s', async () => {
   isDeposed = true;
   gossip.setMember('web-1');
-  reconcile.start(term.signal);
+  lead();
   await clock.settleFor(1_900);
   expect(proposed).toHaveLength(1);
   isDeposed = false;
@@ -243,11 +262,11 @@ test('an agent is added to the catalog before its journal is applied', async () 
   harness.journal('web-1', [put(1, checkOf('http'))]);
   harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
   gossip.setMember('web-1', { state: 'left' });
-  reconcile.start(term.signal);
-  await reconcile.ensureNode(identityOf('web-1'));
+  lead();
+  await liveness.ensureNode(identityOf('web-1'));
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('left');
   gossip.setMember('web-1', { state: 'alive' });
-  await reconcile.ensureNode(identityOf('web-1'));
+  await liveness.ensureNode(identityOf('web-1'));
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('alive');
 });
 
@@ -262,7 +281,7 @@ test('gossip changes an external node only when an agent has its name', async ()
   };
   const body = { kind: 'catalog.register' as const, v: 1 as const, service: null, checks: [] };
   harness.commit({ ...body, node: { ...node, skipUpdate: false } });
-  reconcile.start(term.signal);
+  lead();
   await clock.settleFor(200_000);
   expect(proposed).toEqual([]);
   gossip.setMember('db');
@@ -271,7 +290,7 @@ test('gossip changes an external node only when an agent has its name', async ()
 });
 
 test('a renamed node is added as soon as its old name has failed', async () => {
-  reconcile.start(term.signal);
+  lead();
   gossip.setMember('old');
   await clock.settleFor(1_000);
   gossip.setMember('new', { id: 'id-old' });
@@ -288,7 +307,7 @@ test('a failure before there was a leader has the time at which gossip saw it', 
   const sinceMs = clock.wallMs();
   gossip.setMember('web-1', { state: 'failed', sinceMs });
   await clock.settleFor(60_000);
-  reconcile.start(term.signal);
+  lead();
   await clock.settleFor(1_000);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.failed',
@@ -299,15 +318,15 @@ test('a failure before there was a leader has the time at which gossip saw it', 
 test('other members report failures that this leader did not see', async () => {
   for (const name of ['failed', 'left', 'up', 'reused']) harness.alive(name);
   await clock.settleFor(60_000);
-  const report = { agoMs: 20_000, from: 'db-1' };
+  const fromAgoMs = 20_000;
   gossip.reports = [
-    { ...report, name: 'failed', id: 'id-failed', state: 'failed' },
-    { ...report, name: 'left', id: 'id-left', state: 'left' },
-    { ...report, name: 'up', id: 'id-up', state: 'failed' },
-    { ...report, name: 'up', id: 'id-up', state: 'alive', agoMs: 500, from: 'db-2' },
-    { ...report, name: 'reused', id: 'id-of-another-host', state: 'failed' },
+    observed('failed', { fromAgoMs }),
+    observed('left', { fromAgoMs, state: 'left' }),
+    observed('up', { fromAgoMs }),
+    observed('reused', { fromAgoMs, nodeId: 'id-of-another-host' }),
   ];
-  reconcile.start(term.signal);
+  results.up = ['answered'];
+  lead();
   await clock.settleFor(3_000);
   const stateOf = (name: string) => harness.fsm.state.catalog.node(name)?.state;
   expect(['failed', 'left', 'up', 'reused'].map(stateOf)).toEqual(['failed', 'left', 'alive', 'alive']);
@@ -319,31 +338,29 @@ test('other members report failures that this leader did not see', async () => {
 });
 
 test.each(['failed', 'left'] as const)(
-  'a new leader that missed the return of a %s node asks other members and writes no event (system seed 6104)',
+  'a new leader that missed the return of a %s node probes it and writes no event (system seed 6104)',
   async (state) => {
-    const report = { name: 'web-1', id: 'id-web-1', agoMs: 0, from: 'web-2' };
     harness.commit({ kind: 'node.alive', v: 1, identity: identityOf('web-1'), incarnation: 2 });
     gossip.setMember('web-1', { state, incarnation: 1, sinceMs: 0 });
-    gossip.reports = [{ ...report, state: 'alive' }];
-    reconcile.start(term.signal);
+    results['web-1'] = ['answered'];
+    lead();
     await clock.settleFor(10_000);
     expect(proposed).toEqual([]);
-    gossip.reports = [{ ...report, state }];
-    await clock.settleFor(3_000);
+    results = {};
+    await clock.settleFor(7_000);
     expect(proposed).toEqual([`node.${state}`]);
   },
 );
 
 test('a new leader that missed the failure of a node does not report it as recovered', async () => {
-  const report = { name: 'web-1', id: 'id-web-1', agoMs: 0, from: 'web-2' };
   harness.alive('web-1');
   harness.failed('web-1');
   gossip.setMember('web-1', { sinceMs: 0 });
-  gossip.reports = [{ ...report, state: 'failed' }];
-  reconcile.start(term.signal);
+  results['web-1'] = ['timeout', 'timeout', 'timeout'];
+  lead();
   await clock.settleFor(10_000);
   expect(proposed).toEqual([]);
-  gossip.reports = [{ ...report, state: 'alive' }];
+  results['web-1'] = ['answered'];
   await clock.settleFor(3_000);
   expect(proposed).toEqual(['node.alive']);
 });
@@ -353,13 +370,118 @@ test('an agent that gives up a copied node id has not failed, and the other agen
   harness.newEvents();
   gossip.setMember('web-1');
   gossip.setMember('web-2', { id: 'id-web-1' });
-  reconcile.start(term.signal);
+  lead();
   gossip.setMember('web-1', { id: 'new', copyOf: 'id-web-1' });
   await clock.settleFor(1_000);
   expect(harness.newEvents()).toEqual(['node.reaped alive>', 'node.joined >alive', 'node.joined >alive']);
   expect(harness.fsm.state.catalog.nodes().map(({ id }) => id)).toEqual(['new', 'id-web-1']);
 });
 
-test('a new leader accepts no journal before it has compared the nodes (system seed 8037)', async () => {
-  await expect(reconcile.ensureNode(identityOf('web-1'))).rejects.toMatchObject({ code: 'NO_LEADER' });
+const stateOf = (node: string) => harness.fsm.state.catalog.node(node)?.state;
+
+test.each([
+  [['timeout', 'answered', 'answered'], 'alive'],
+  [['refused', 'refused', 'answered'], 'alive'],
+  [['refused', 'refused', 'connected'], 'alive'],
+  [['timeout', 'down', 'paused'], 'alive'],
+  [['timeout', 'timeout', 'down'], 'failed'],
+  [['refused', 'paused', 'timeout'], 'failed'],
+  [['timeout', 'left', 'left'], 'left'],
+] as const)('a node that has failed in gossip, with the probes %j, is %s', async (probes, state) => {
+  harness.alive('web-1');
+  results['web-1'] = probes;
+  gossip.setMember('web-1', { state: 'failed' });
+  lead();
+  await clock.settleFor(state === 'alive' ? 30_000 : 1_500);
+  expect(stateOf('web-1')).toBe(state);
+});
+
+test('a suspect is verified in advance, and fails only and as soon as gossip says so', async () => {
+  harness.alive('web-1');
+  gossip.setMember('web-1');
+  lead();
+  results['web-1'] = ['timeout', 'timeout', 'timeout'];
+  gossip.setMember('web-1', { state: 'suspect' });
+  await clock.settleFor(10_400);
+  expect(proposed).toEqual([]);
+  gossip.setMember('web-1', { state: 'failed' }, 'own');
+  expect(proposed).toEqual(['node.failed']);
+});
+
+test('after a wrong failure in gossip, a short silence is ignored, and a real failure is written without the old evidence', async () => {
+  harness.alive('web-1');
+  results['web-1'] = ['timeout', 'answered', 'answered'];
+  lead();
+  gossip.setMember('web-1', { state: 'failed', sinceMs: clock.wallMs() }, 'wrong');
+  for (const result of ['answered', 'timeout', 'answered'] as const) {
+    results['web-1'] = ['timeout', result, result];
+    await clock.settleFor(2_500);
+  }
+  expect(proposed).toEqual([]);
+  results['web-1'] = ['timeout', 'timeout', 'timeout'];
+  await clock.settleFor(8_000);
+  expect(harness.events.at(-1)?.Evidence).toEqual({ Reason: 's1, s2, s3 probed 10.0.0.1: no answer.' });
+});
+
+test('a failure is written, once, although the gossip of the leader has the node as alive', async () => {
+  harness.alive('web-1');
+  gossip.setMember('web-1');
+  lead();
+  results['web-1'] = ['timeout', 'timeout', 'timeout'];
+  report({ node: 'web-1', evidence: 'x' });
+  await clock.settleFor(90_000);
+  expect(proposed).toEqual(['node.failed']);
+});
+
+test.each(['its call', 'a report'])(
+  'a node recovers after %s although the leader cannot reach it',
+  async (sign) => {
+    harness.alive('web-1');
+    harness.failed('web-1');
+    gossip.setMember('web-1', { state: 'failed', sinceMs: 0 });
+    lead();
+    results['web-1'] = ['timeout', 'answered', 'answered'];
+    if (sign === 'its call') void liveness.ensureNode(identityOf('web-1'));
+    else report({ node: 'web-1', untilAgoMs: 0 });
+    await clock.settleFor(90_000);
+    expect(proposed).toEqual(['node.alive']);
+  },
+);
+
+test.each([{ state: 'left' }, { id: 'forged' }] as const)(
+  'the gossip %j changes nothing while the agent answers',
+  async (forged) => {
+    harness.alive('web-1');
+    results['web-1'] = ['timeout', 'connected', 'timeout'];
+    gossip.setMember('web-1', forged);
+    lead();
+    await clock.settleFor(90_000);
+    expect(proposed).toEqual([]);
+  },
+);
+
+test('an exit by error in gossip is a failure with its reason, but only when the agent confirms it', async () => {
+  harness.alive('web-1');
+  gossip.setMember('web-1');
+  lead();
+  results['web-1'] = ['answered'];
+  gossip.setMember('web-1', { state: 'failed', exitReason: 'disk full' });
+  await clock.settleFor(2_000);
+  expect(proposed).toEqual([]);
+  results['web-1'] = ['left'];
+  await clock.settleFor(1_000);
+  expect(harness.events.slice(1)).toMatchObject([{ Kind: 'node.failed', Evidence: { error: 'disk full' } }]);
+});
+
+test('2,000 nodes that fail at once are all written, a limited number at a time', async () => {
+  for (let n = 0; n < 2_000; n++) {
+    harness.alive(`web-${n}`);
+    results[`web-${n}`] = ['timeout', 'timeout', 'timeout'];
+    gossip.setMember(`web-${n}`, { state: 'failed' });
+  }
+  lead();
+  await clock.settleFor(1_500);
+  expect(proposed).toHaveLength(160);
+  await clock.settleFor(12_000);
+  expect(proposed).toHaveLength(2_000);
 });

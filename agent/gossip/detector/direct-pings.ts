@@ -1,0 +1,88 @@
+/**
+ * Pings without helpers, which tell whether this node itself reaches a member. Servers verify failures with them. Every agent repeats
+ * them for members that it reached only indirectly or not at all, to find a network that is broken between some hosts.
+ */
+import type { Endpoint, Timer } from '../../../proto/host.ts';
+import type { PingResult } from '../../../proto/schema/member-report.ts';
+import type { GossipCore } from '../gossip-core.ts';
+
+/** Leaves some of the outgoing streams to gossip. */
+const openMax = 208;
+/** UDP packets of one ping, so that packet loss does not look like a failure. */
+const packets = 10;
+const timeoutMsMax = 6_000;
+const watchedMax = 4;
+const watchIntervalMs = 5_000;
+
+export class DirectPings {
+  readonly #core: GossipCore;
+  /** Names of the members that are pinged until they answer. */
+  readonly #watched = new Set<string>();
+  #watchTimer: Timer | null = null;
+  #open = 0;
+
+  constructor(core: GossipCore) {
+    this.#core = core;
+  }
+
+  get isFull(): boolean {
+    return this.#open >= openMax;
+  }
+
+  /** Tries UDP and TCP for two probe timeouts. The member need not be in the member list. */
+  ping(name: string, to: Endpoint, onDone: (result: PingResult) => void): void {
+    const { ackHandlers, config, localNode, sender, streamRequests, timers } = this.#core;
+    const stepMs = Math.min(timeoutMsMax, 2 * config.probeTimeoutMs) / packets;
+    let timer: Timer | null = null;
+    let isDone = false;
+    let isRefused = false;
+    const finish = (result: PingResult) => {
+      if (isDone) return;
+      isDone = true;
+      this.#open -= 1;
+      timer?.cancel();
+      ackHandlers.remove(seqNo);
+      onDone(result);
+    };
+    const seqNo = ackHandlers.register({
+      onAck: () => finish('answered'),
+      onNack: (from) => from.host === to.host && finish('left'),
+    });
+    const ping = localNode.ping(seqNo, name);
+    const step = (sent: number) => {
+      // A firewall may refuse only TCP, so UDP gets a few attempts.
+      if (isRefused && sent >= 3) return finish('refused');
+      if (sent === packets) return finish('timeout');
+      timer = timers.after(stepMs, () => step(sent + 1));
+      sender.sendExactly(to, ping);
+      if (sent !== 1) return;
+      streamRequests.request(to, ping, (packets - 1) * stepMs, ({ failure, message }) => {
+        isRefused = failure === 'refused';
+        if (message?.type === 'ackResp' && message.seqNo === seqNo) finish('answered');
+      });
+    };
+    this.#open += 1;
+    step(0);
+  }
+
+  /** A probe of this member got no direct answer. */
+  watch(name: string): void {
+    if (this.#watched.size < watchedMax) this.#watched.add(name);
+    this.#watchTimer ??= this.#core.timers.after(watchIntervalMs, this.#pingWatched);
+  }
+
+  readonly #pingWatched = (): void => {
+    const { members, onEvent, records, timers } = this.#core;
+    for (const name of this.#watched) {
+      const number = records.numberOf(name);
+      if (!members.has(number) || members.state(number) === 'left') this.#watched.delete(name);
+      else if (members.isReachable(number)) {
+        this.ping(name, members.record(number).endpoint, (result) => {
+          if (result === 'answered' || result === 'left') this.#watched.delete(name);
+          else onEvent({ kind: 'unreachable', name });
+        });
+      }
+    }
+    this.#watchTimer = this.#watched.size === 0 ? null : timers.after(watchIntervalMs, this.#pingWatched);
+  };
+}

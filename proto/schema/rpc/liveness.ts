@@ -1,0 +1,61 @@
+/** What members observe about each other, and how the leader verifies it. */
+import { z } from 'zod';
+import type { PingResult } from '../member-report.ts';
+import { call, type Nothing } from './wire.ts';
+
+/** Maximum length of the evidence, because every server stores it in the event log. */
+const evidenceLengthMax = 64 * 1024;
+
+const count = z.int().nonnegative();
+const name = z.string().min(1).max(512);
+const nodeId = z.string().max(512);
+const evidence: z.ZodType<unknown> = z
+  .json()
+  .refine((value) => JSON.stringify(value).length <= evidenceLengthMax, 'is too long');
+
+const observation = z.object({
+  node: name,
+  nodeId,
+  incarnation: count,
+  /** A state of gossip, or `unreachable`: alive in gossip, but it does not answer the observer directly. */
+  state: z.enum(['alive', 'suspect', 'failed', 'leaving', 'left', 'unreachable']),
+  fromAgoMs: count,
+  /** When the node returned. Null while the state lasts. */
+  untilAgoMs: count.nullable(),
+  /** Node name. The node itself, if it has announced that it exits because of an error. */
+  observer: name,
+  /** Null unless the observer itself declared the failure. */
+  evidence,
+});
+/** The state of a node as one member saw it. Times are ages, because the clocks of hosts differ. */
+export type Observation = Readonly<z.infer<typeof observation>>;
+
+/** A time in which a server ran and had a leader. */
+export interface LeaderPeriod {
+  readonly fromAgoMs: number;
+  readonly untilAgoMs: number;
+}
+
+export interface NodeProbe {
+  /** `connected`: the agent answers only on its RPC connection. Null if no ping was requested. */
+  readonly result: PingResult | 'connected' | null;
+  /** Name of the server. */
+  readonly server: string;
+  /** From the member list of the server; null if it does not have the node. */
+  readonly observation: Observation | null;
+  readonly leaderPeriods: readonly LeaderPeriod[];
+}
+
+export const livenessRpc = {
+  /** Resolves when the leader has the observations, and has written the past absences that the event log lacked. */
+  'liveness.observe': call(z.object({ observations: z.array(observation).max(100) })).returns<Nothing>(),
+  /** The leader asks a server what it knows about a node. Rejects with BUSY while too many pings are open. */
+  'liveness.probe': call(
+    z.object({
+      node: name,
+      nodeId,
+      /** Gossip address according to the catalog; port 0 if the leader does not know it. Null: send no ping. */
+      ping: z.object({ host: z.string().max(512), port: count.max(65_535) }).nullable(),
+    }),
+  ).returns<NodeProbe>(),
+};

@@ -1,0 +1,81 @@
+/**
+ * Decides about a node that failed or left and has returned. It is too late for a probe, so the absence is written only for time in
+ * which no leader could record it, and only if no server contradicts it.
+ */
+import type { NodeProbe, Observation } from '../../proto/rpc.ts';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
+import type { CommandBody } from '../fsm/command.ts';
+import { isExitRecorded, type NodeExitsState } from '../fsm/tables/node-exits.ts';
+import type { Json } from './commands.ts';
+import { timeOf } from './observation.ts';
+
+export interface AbsenceFacts {
+  readonly absence: Observation;
+  /** The observer is the agent of the leader. */
+  readonly isOwn: boolean;
+  /** The observer is a server. A leave is announced only for a moment, so the leader may have missed it. */
+  readonly isServer: boolean;
+  readonly row: NodeRow | undefined;
+  readonly exits: NodeExitsState;
+  /** The row was failed or left when this server became leader. */
+  readonly wasAbsent: boolean;
+  /** Since this server started, since it became leader, and since the last command of an earlier leader. */
+  readonly runningMs: number;
+  readonly leadingMs: number;
+  readonly earlierLeaderAgoMs: number;
+  /** What the servers know; empty before they were asked. */
+  readonly answers: readonly NodeProbe[];
+  readonly wallMs: number;
+}
+
+/** Time that a server needs after its start to know the members. */
+const settleMs = 10_000;
+/** Time for a leader to verify and write a failure, and for a follower to notice that it has no leader. */
+const recordMs = 5_000;
+/** Time for an earlier leader to accept reports. Short-lived leaders may not have received them. */
+const reportMs = 60_000;
+
+/** Reasons not to write an absence. */
+const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
+  'it is about another node, or one that is absent now': ({ absence, row }) =>
+    row?.id !== absence.nodeId || row.state !== 'alive',
+  'the log has it': (facts) =>
+    facts.wasAbsent || isExitRecorded(facts.exits, facts.absence.node, timesOf(facts)),
+  'this server led at that time': ({ absence, leadingMs }) => absence.fromAgoMs <= leadingMs,
+  'this server would have seen it too': ({ absence, isOwn, isServer, runningMs }) =>
+    !isOwn && !(isServer && absence.state === 'left') && absence.fromAgoMs <= runningMs - settleMs,
+  'a leader wrote to the log long after it': ({ absence, earlierLeaderAgoMs }) =>
+    absence.fromAgoMs > earlierLeaderAgoMs + reportMs,
+  'another server had a leader at that time': ({ absence, answers }) =>
+    answers
+      .flatMap(({ leaderPeriods }) => leaderPeriods)
+      .some(
+        ({ fromAgoMs, untilAgoMs }) =>
+          fromAgoMs >= absence.fromAgoMs && untilAgoMs <= absence.fromAgoMs - recordMs,
+      ),
+  'the observer was absent itself': (facts) => {
+    const { goneMs } = timesOf(facts);
+    return isExitRecorded(facts.exits, facts.absence.observer, { goneMs, returnedMs: goneMs });
+  },
+  // A server that was paused has itself as alive all the time.
+  'another server saw it alive all the time': ({ absence, answers }) =>
+    absence.state === 'failed' &&
+    answers.some(
+      ({ server, observation }) =>
+        server !== absence.node &&
+        observation?.state === 'alive' &&
+        observation.fromAgoMs > absence.fromAgoMs + settleMs,
+    ),
+};
+
+/** Null if the observation is no past absence, or is not to be written. */
+export function decideAbsence(facts: AbsenceFacts): CommandBody | null {
+  const { node, nodeId, state, untilAgoMs, evidence } = facts.absence;
+  if (untilAgoMs === null || (state !== 'failed' && state !== 'left')) return null;
+  if (Object.values(objections).some((applies) => applies(facts))) return null;
+  return { kind: 'node.absence', v: 1, node, nodeId, state, ...timesOf(facts), evidence: evidence as Json };
+}
+
+function timesOf({ absence, wallMs }: AbsenceFacts) {
+  return { goneMs: timeOf(absence.fromAgoMs, wallMs), returnedMs: timeOf(absence.untilAgoMs ?? 0, wallMs) };
+}

@@ -1,0 +1,72 @@
+/** The Raft commands that `rules.ts` returns. */
+import type { Observation } from '../../proto/rpc.ts';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
+import type { HealthEvent } from '../../proto/schema/event.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import type { CommandBody } from '../fsm/command.ts';
+import type { GossipMember } from '../gossip-view.ts';
+import { bestEvidence, currentExits, type Facts, type RowFacts } from './facts.ts';
+import { saysGone, saysUp, timeOf } from './observation.ts';
+
+/** Evidence was received over the network as plain data. */
+export type Json = HealthEvent['Evidence'];
+
+export function joinCommand(facts: Facts, member: GossipMember): CommandBody {
+  const { name: node, id: nodeId, host: address, incarnation } = member;
+  const datacenter = member.datacenter || facts.datacenter;
+  const taggedAddresses = { lan: address, wan: address };
+  const identity = { node, nodeId, address, datacenter, taggedAddresses, meta: {} };
+  return { kind: 'node.alive', v: 1, identity, incarnation };
+}
+
+export function returnCommand({ row, member, observations, hasAccessControl }: RowFacts): CommandBody {
+  const isAnnounced = !hasAccessControl && member?.id === row.id && member.state === 'alive';
+  const identity = {
+    node: row.name,
+    nodeId: row.id,
+    address: isAnnounced ? member.host : row.address,
+    datacenter: (isAnnounced && member.datacenter) || row.datacenter,
+    taggedAddresses: row.taggedAddresses ?? {},
+    meta: row.meta ?? {},
+  };
+  // An agent can restart with a lower incarnation, and one that is too high would make its next failure look old.
+  const incarnations = observations.filter(saysUp).map(({ incarnation }) => incarnation);
+  return { kind: 'node.alive', v: 1, identity, incarnation: incarnations[0] ?? 0 };
+}
+
+export function failCommand({ name: node, life }: NodeRow, evidence: unknown) {
+  return { kind: 'node.failed', v: 1, node, life, evidence: evidence as Json } as const;
+}
+
+export function leaveCommand({ name: node, life }: NodeRow, cause: 'leave' | 'operator') {
+  return { kind: 'node.left', v: 1, node, life, cause } as const;
+}
+
+/** `node.failed` or `node.left`, with its own time if it happened before this server led. */
+export function exitCommand(facts: RowFacts): CommandBody {
+  const { row, leadingMs, wallMs } = facts;
+  const exits = currentExits(facts);
+  // The latest, because a member that was cut off has seen the node as failed for too long.
+  const agoMs = Math.min(...exits.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
+  const late = Number.isFinite(agoMs) ? { observedMs: timeOf(agoMs, wallMs) } : {};
+  if (hasLeft(facts, exits)) return { ...leaveCommand(row, 'leave'), ...late };
+  return { ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)), ...late };
+}
+
+/** One observer is enough, because a member that misses a leave sees a failure. */
+export function hasLeft(
+  { row, observations, verification }: RowFacts,
+  exits: readonly Observation[],
+): boolean {
+  if (exits.some(({ observer, state }) => observer === row.name && state === 'failed')) return false;
+  if (verification?.outcome === 'left') return true;
+  const usable = exits.length > 0 || observations.some(saysUp) ? exits : observations.filter(saysGone);
+  return usable.some(({ state }) => state === 'left');
+}
+
+function serversEvidence({ row, verification }: RowFacts): Json {
+  const answers = verification?.answers ?? [];
+  const servers = joinNames(answers.map(({ server }) => server).sort());
+  const how = answers.every(({ result }) => result === 'refused') ? 'connection refused' : 'no answer';
+  return { Reason: `${servers} probed ${row.address}: ${how}.` };
+}

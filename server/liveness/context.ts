@@ -1,0 +1,32 @@
+/** What the leader needs to decide about the liveness of nodes. */
+import type { ServerId } from '../../proto/raft.ts';
+import type { NodeProbe, RpcCalls } from '../../proto/rpc.ts';
+import type { LeaderContext } from '../leader/context.ts';
+
+export interface LivenessLimits {
+  /** A failed or left node is reaped after this time. Default 72 h, as in Consul. */
+  readonly reconnectTimeoutMs: number;
+  /** Time between two comparisons of all nodes. Default 60,000. */
+  readonly compareIntervalMs: number;
+}
+
+export interface LivenessContext
+  extends Pick<
+    LeaderContext,
+    'datacenter' | 'clock' | 'logger' | 'gossip' | 'state' | 'elapsedMs' | 'propose'
+  > {
+  /** Node name of this server. */
+  readonly name: string;
+  /** When this server started, in monotonic milliseconds. */
+  readonly startedMs: number;
+  /** Every member can announce any name, id and address. With access control, only the agent changes those of a node. */
+  readonly hasAccessControl: boolean;
+  readonly limits: Partial<LivenessLimits>;
+  voters(): readonly ServerId[];
+  /** Calls `liveness.probe`, also on this server. */
+  probe(
+    server: ServerId,
+    params: RpcCalls['liveness.probe']['params'],
+    timeoutMs: number,
+  ): Promise<NodeProbe>;
+}

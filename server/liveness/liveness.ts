@@ -1,0 +1,249 @@
+/**
+ * Keeps the states of the nodes in the catalog true for one term: collects the facts for `rules.ts`, and does what it decides. All
+ * nodes are compared at the start and then every minute, so changes during an election are not lost.
+ */
+import { isExpected, messageOf } from '../../proto/errors.ts';
+import { sleep } from '../../proto/notifier.ts';
+import type { Observation } from '../../proto/rpc.ts';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
+import { serfHealth } from '../../proto/schema/constants.ts';
+import type { AgentIdentity } from '../../proto/schema/journal.ts';
+import { every, onAbort } from '../../proto/tasks.ts';
+import type { CommandBody } from '../fsm/command.ts';
+import type { GossipChange } from '../gossip-view.ts';
+import type { LivenessContext } from './context.ts';
+import type { Facts } from './facts.ts';
+import { NodeWatch } from './node-watch.ts';
+import { observationOf } from './observation.ts';
+import { PastAbsences } from './past-absences.ts';
+import { Reachability } from './reachability.ts';
+import { decide } from './rules.ts';
+import { verify } from './verify.ts';
+
+const defaults = { reconnectTimeoutMs: 72 * 60 * 60 * 1000, compareIntervalMs: 60_000 };
+/** After a rejected proposal, and between queries for unknown nodes. */
+const retryMs = 2_000;
+const nodesPerQuery = 64;
+/** Each may need a TCP connection on every server. */
+const verificationsMax = 160;
+/** A node that answered within this time is known to run. */
+const runningMs = 4_000;
+
+export class Liveness {
+  readonly #context: LivenessContext;
+  readonly #signal: AbortSignal;
+  readonly #sinceMs: number;
+  readonly #absences: PastAbsences;
+  readonly #reachability: Reachability;
+  /** By node name, like the following sets. */
+  readonly #watches = new Map<string, NodeWatch>();
+  readonly #withEvidence = new Set<string>();
+  readonly #queued = { urgent: new Set<string>(), other: new Set<string>() };
+  #verifications = 0;
+
+  /** Runs until `signal` aborts at the end of the term. */
+  constructor(context: LivenessContext, signal: AbortSignal) {
+    const { clock, gossip, limits } = context;
+    this.#context = context;
+    this.#signal = signal;
+    this.#sinceMs = clock.nowMs();
+    this.#absences = new PastAbsences(context);
+    this.#reachability = new Reachability(context, signal);
+    const unsubscribe = gossip.onChange((change) => this.#onChange(change));
+    onAbort(signal, () => {
+      unsubscribe();
+      for (const [node, watch] of this.#watches) this.#forget(node, watch);
+    });
+    this.#compare();
+    const intervalMs = limits.compareIntervalMs ?? defaults.compareIntervalMs;
+    void every({ clock, signal, intervalMs }, () => this.#compare());
+    void every({ clock, signal, intervalMs: retryMs, firstMs: 0 }, () => this.#queryUnknown());
+  }
+
+  /** `isOwn`: from the agent of this server. Rejects when a past absence cannot be written yet: the agent reports it again. */
+  async observe(observations: readonly Observation[], isOwn: boolean): Promise<void> {
+    for (const observation of observations) this.#observe(observation);
+    await this.#absences.receive(observations, isOwn);
+  }
+
+  /** An agent with the rights to this name and id has called. Updates its row first, so that the events of checks follow its return. */
+  async ensureNode({ node, nodeId }: AgentIdentity): Promise<void> {
+    const row = this.#context.state().catalog.node(node);
+    if (row?.id === nodeId && row.state === 'alive') return;
+    const watch = this.#watch(node);
+    watch.noteCall(nodeId);
+    await new Promise<void>((resolve) => {
+      watch.onSettled.push(resolve);
+      this.#consider(node);
+    });
+  }
+
+  #observe(observation: Observation): void {
+    const { node, nodeId, observer, state } = observation;
+    if (this.#context.state().catalog.node(node)?.id !== nodeId) return;
+    if (state === 'unreachable') {
+      this.#reachability.noteFailure(observer, node, this.#isRunning(node));
+      return;
+    }
+    this.#watch(node).noteObservation(observation);
+    this.#consider(node);
+  }
+
+  #onChange({ member, evidence }: GossipChange): void {
+    const { clock, name } = this.#context;
+    const watch = this.#watch(member.name);
+    watch.noteMemberChange();
+    if (evidence !== null)
+      watch.noteObservation({ ...observationOf(member, name, clock.wallMs()), evidence });
+    this.#consider(member.name);
+  }
+
+  #compare(): void {
+    const { gossip, state } = this.#context;
+    const names = new Set([...gossip.members(), ...state().catalog.nodes()].map(({ name }) => name));
+    for (const name of names) this.#consider(name);
+    for (const name of this.#withEvidence) if (!names.has(name)) this.#withEvidence.delete(name);
+  }
+
+  /** Gossip does not tell a server who failed or left before its start, so it asks other members. */
+  async #queryUnknown(): Promise<void> {
+    const { gossip, state } = this.#context;
+    const inTurn = [...this.#watches]
+      .filter(([node]) => gossip.member(node) === undefined && state().catalog.node(node)?.state === 'alive')
+      .sort(([, a], [, b]) => a.queries - b.queries)
+      .slice(0, nodesPerQuery);
+    if (inTurn.length === 0) return;
+    for (const [, watch] of inTurn) watch.queries += 1;
+    const observations = await gossip.ask(inTurn.map(([node]) => node));
+    for (const observation of observations) this.#watches.get(observation.node)?.noteObservation(observation);
+    for (const [node] of inTurn) this.#consider(node);
+  }
+
+  #consider(node: string): void {
+    const watch = this.#watch(node);
+    if (watch.isWriting) return;
+    watch.timer?.cancel();
+    const facts = this.#facts(node, watch);
+    const decision = decide(facts);
+    if (decision.action === 'none' || this.#signal.aborted) this.#forget(node, watch);
+    else if (decision.action === 'write') void this.#write(node, watch, decision.command, facts);
+    else if (decision.action === 'verify') void this.#verify(facts.row!, watch, decision.isUrgent);
+    else {
+      watch.timer = this.#context.clock.after(Math.ceil(decision.waitMs), () => this.#consider(node));
+      if (!watch.isVerifying) settle(watch);
+    }
+  }
+
+  #facts(node: string, watch: NodeWatch): Facts {
+    const { clock, gossip, state, name, hasAccessControl, datacenter } = this.#context;
+    const { catalog } = state();
+    const wallMs = clock.wallMs();
+    const row = catalog.node(node);
+    const member = gossip.member(node);
+    const watched = watch.facts(name);
+    const own = member === undefined ? [] : [observationOf(member, name, wallMs)];
+    const rowAgoMs = wallMs - Date.parse(catalog.check(node, serfHealth)?.lastChange ?? '');
+    return {
+      ...watched,
+      observations: [...own, ...watched.observations],
+      row,
+      member,
+      idOwner: member && catalog.nodeById(member.id),
+      // A node that left has no checks, and the clock of an earlier leader may have been ahead.
+      rowAgoMs: rowAgoMs > -1 ? rowAgoMs : Number.POSITIVE_INFINITY,
+      leadingMs: clock.nowMs() - this.#sinceMs,
+      isExpired: row !== undefined && this.#isExpired(row),
+      hasEvidence: this.#withEvidence.has(node),
+      hasAccessControl,
+      datacenter,
+      wallMs,
+    };
+  }
+
+  #isExpired({ name, id, life }: NodeRow): boolean {
+    const { elapsedMs, limits, state } = this.#context;
+    const { nodeExits, outages, servers } = state();
+    const exit = nodeExits.get(name);
+    // Most of the nodes that failed in an outage return after it.
+    if (exit?.life !== life || servers.has(id) || outages.size > 0) return false;
+    return elapsedMs() - exit.elapsedMs >= (limits.reconnectTimeoutMs ?? defaults.reconnectTimeoutMs);
+  }
+
+  #isRunning(node: string): boolean {
+    const { gossip, name } = this.#context;
+    const reachedAgoMs = this.#watches.get(node)?.facts(name).reachedAgoMs ?? runningMs;
+    return reachedAgoMs < runningMs || gossip.member(node)?.state === 'alive';
+  }
+
+  async #verify(row: NodeRow, watch: NodeWatch, isUrgent: boolean): Promise<void> {
+    if (watch.isVerifying) return;
+    const { name: node, life, state } = row;
+    if (this.#verifications >= verificationsMax) {
+      this.#queued[isUrgent ? 'urgent' : 'other'].add(node);
+      return;
+    }
+    this.#verifications += 1;
+    watch.isVerifying = true;
+    const end = watch.beginVerification();
+    const verification = await verify(this.#context, row, ({ server, result }) => {
+      if (result === 'answered') this.#reachability.noteSuccess(server, node);
+      else this.#reachability.noteFailure(server, node, this.#isRunning(node));
+    });
+    this.#verifications -= 1;
+    watch.isVerifying = false;
+    const current = this.#context.state().catalog.node(node);
+    if (current?.life === life && current.state === state) end(verification);
+    this.#startQueued();
+    this.#consider(node);
+    if (!watch.isWriting && !watch.isVerifying) settle(watch);
+  }
+
+  #startQueued(): void {
+    for (const queue of [this.#queued.urgent, this.#queued.other]) {
+      for (const node of queue) {
+        if (this.#verifications >= verificationsMax) return;
+        queue.delete(node);
+        this.#consider(node);
+      }
+    }
+  }
+
+  async #write(node: string, watch: NodeWatch, command: CommandBody, { observations }: Facts): Promise<void> {
+    const { clock, logger, propose } = this.#context;
+    watch.isWriting = true;
+    const end = watch.beginWrite();
+    try {
+      await propose(command);
+      end();
+      const isOfAgent =
+        'evidence' in command && observations.some(({ evidence }) => evidence === command.evidence);
+      if (isOfAgent) this.#withEvidence.add(node);
+      else this.#withEvidence.delete(node);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      // For example during a leadership transfer, which may fail.
+      logger.debug(`cannot write the state of node ${node}: ${messageOf(error)}`, { command: command.kind });
+      settle(watch);
+      await sleep(clock, retryMs, this.#signal);
+    }
+    watch.isWriting = false;
+    if (command.kind === 'node.alive') settle(watch);
+    this.#consider(node);
+  }
+
+  #watch(node: string): NodeWatch {
+    const watch = this.#watches.get(node) ?? new NodeWatch(this.#context.clock);
+    this.#watches.set(node, watch);
+    return watch;
+  }
+
+  #forget(node: string, watch: NodeWatch): void {
+    watch.timer?.cancel();
+    this.#watches.delete(node);
+    settle(watch);
+  }
+}
+
+function settle({ onSettled }: NodeWatch): void {
+  for (const resolve of onSettled.splice(0)) resolve();
+}

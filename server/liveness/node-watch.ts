@@ -1,0 +1,103 @@
+/** Collects observations and verifications of one node while its state is in doubt. */
+import type { Clock, Timer } from '../../proto/host.ts';
+import type { Observation } from '../../proto/rpc.ts';
+import type { WatchFacts } from './facts.ts';
+import { aged } from './observation.ts';
+import type { Verification } from './verify.ts';
+
+const observersMax = 16;
+/** Observers do not report every change, so what they said is used only for this long. */
+const keptMs = 30_000;
+/** A call of the agent counts for this long. */
+const callMs = 3_000;
+const never = Number.NEGATIVE_INFINITY;
+
+export class NodeWatch {
+  timer: Timer | null = null;
+  isVerifying = false;
+  isWriting = false;
+  /** Called when nothing is being verified or written. */
+  readonly onSettled: Array<() => void> = [];
+  /** Number of gossip queries for this node. */
+  queries = 0;
+  readonly #clock: Clock;
+  /** By observer, oldest first. */
+  readonly #observations = new Map<string, { observation: Observation; receivedMs: number }>();
+  #verification: Verification | null = null;
+  #verifiedMs = never;
+  #reachedMs = never;
+  #silentSinceMs: number | null = null;
+  #changedMs: number;
+  #call = { nodeId: '', atMs: never };
+  #hasNews = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#changedMs = clock.nowMs();
+  }
+
+  noteMemberChange(): void {
+    this.#changedMs = this.#clock.nowMs();
+    this.#hasNews = true;
+  }
+
+  noteCall(nodeId: string): void {
+    this.#call = { nodeId, atMs: this.#clock.nowMs() };
+    this.#hasNews = true;
+  }
+
+  noteObservation(observation: Observation): void {
+    this.#observations.delete(observation.observer);
+    this.#observations.set(observation.observer, { observation, receivedMs: this.#clock.nowMs() });
+    const [oldest] = this.#observations.keys();
+    if (this.#observations.size > observersMax) this.#observations.delete(oldest!);
+    this.#hasNews = true;
+  }
+
+  /** Returns the function that takes the result. */
+  beginVerification(): (verification: Verification) => void {
+    const startedMs = this.#clock.nowMs();
+    this.#hasNews = false;
+    return (verification) => {
+      this.#verification = verification;
+      this.#verifiedMs = this.#clock.nowMs();
+      if (verification.outcome === 'reached') this.#reachedMs = startedMs;
+      this.#silentSinceMs = verification.outcome === 'silent' ? (this.#silentSinceMs ?? startedMs) : null;
+    };
+  }
+
+  /** Returns the function to call when the command is applied. It drops what led to the command, and keeps what arrived meanwhile. */
+  beginWrite(): () => void {
+    const used = [...this.#observations];
+    return () => {
+      for (const [observer, entry] of used) {
+        if (this.#observations.get(observer) === entry) this.#observations.delete(observer);
+      }
+      this.#verification = null;
+      this.#verifiedMs = never;
+      this.#silentSinceMs = null;
+    };
+  }
+
+  /** `leader` is the name of this server, of whose member list the caller has a newer state. */
+  facts(leader: string): WatchFacts {
+    const nowMs = this.#clock.nowMs();
+    const verifiedAgoMs = nowMs - this.#verifiedMs;
+    const reported = [...this.#observations.values()]
+      .filter(({ receivedMs }) => nowMs - receivedMs < keptMs)
+      .map(({ observation, receivedMs }) => aged(observation, nowMs - receivedMs));
+    const ofServers = (this.#verification?.answers ?? []).flatMap(({ server, observation }) =>
+      observation === null || server === leader ? [] : [aged(observation, verifiedAgoMs)],
+    );
+    return {
+      observations: [...ofServers, ...reported],
+      verification: this.#verification,
+      verifiedAgoMs,
+      hasNews: this.#hasNews,
+      reachedAgoMs: nowMs - this.#reachedMs,
+      silentMs: this.#silentSinceMs === null ? 0 : this.#verifiedMs - this.#silentSinceMs,
+      changedAgoMs: nowMs - this.#changedMs,
+      callerId: nowMs - this.#call.atMs < callMs ? this.#call.nodeId : '',
+    };
+  }
+}

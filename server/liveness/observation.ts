@@ -1,0 +1,37 @@
+/** Makes and compares observations. */
+import type { Observation } from '../../proto/rpc.ts';
+import type { GossipMember } from '../gossip-view.ts';
+
+/** An entry of the member list of `observer`. */
+export function observationOf(member: GossipMember, observer: string, wallMs: number): Observation {
+  const { name: node, id: nodeId, incarnation, state, sinceMs, exitReason } = member;
+  const fromAgoMs = Math.max(0, Math.round(wallMs - sinceMs));
+  const source =
+    exitReason === undefined
+      ? { observer, evidence: null }
+      : { observer: node, evidence: { reason: 'exit', error: exitReason } };
+  return { node, nodeId, incarnation, state, fromAgoMs, untilAgoMs: null, ...source };
+}
+
+/** The same observation, `byMs` later. */
+export function aged(observation: Observation, byMs: number): Observation {
+  const { fromAgoMs, untilAgoMs } = observation;
+  return {
+    ...observation,
+    fromAgoMs: fromAgoMs + byMs,
+    untilAgoMs: untilAgoMs === null ? null : untilAgoMs + byMs,
+  };
+}
+
+export function saysGone({ state, untilAgoMs }: Observation): boolean {
+  return (state === 'failed' || state === 'left') && untilAgoMs === null;
+}
+
+export function saysUp({ state, untilAgoMs }: Observation): boolean {
+  return state === 'alive' || state === 'suspect' || untilAgoMs !== null;
+}
+
+/** Unix milliseconds for a command. */
+export function timeOf(agoMs: number, wallMs: number): number {
+  return Math.round(Math.max(0, wallMs - agoMs));
+}

@@ -1,0 +1,219 @@
+/**
+ * Decides whether a node has joined, failed, left or returned. An observation only raises the question: the state of a node changes
+ * when the servers have verified it (`verify.ts`). In each table, the first rule that applies decides.
+ */
+import { isReachable } from '../../proto/schema/member-report.ts';
+import type { CommandBody } from '../fsm/command.ts';
+import { type GossipMember, isUp } from '../gossip-view.ts';
+import {
+  exitCommand,
+  failCommand,
+  hasLeft,
+  type Json,
+  joinCommand,
+  leaveCommand,
+  returnCommand,
+} from './commands.ts';
+import { bestEvidence, currentExits, type Facts, type RowFacts } from './facts.ts';
+import { saysGone, saysUp } from './observation.ts';
+
+export type Decision =
+  | { readonly action: 'write'; readonly command: CommandBody }
+  /** Urgent verifications go first when many nodes fail at once. */
+  | { readonly action: 'verify'; readonly isUrgent: boolean }
+  | { readonly action: 'wait'; readonly waitMs: number }
+  /** The catalog is right. */
+  | { readonly action: 'none' };
+
+type Rule<Input> = readonly [
+  name: string,
+  applies: (facts: Input) => boolean,
+  decide: (facts: Input) => Decision,
+];
+
+/** An older verification proves nothing. */
+const freshMs = 2_000;
+/** Between verifications of a node that is about to fail, and of any other node in doubt. */
+const soonMs = 250;
+const laterMs = 2_000;
+/** How long a failure waits for the evidence of the agent that declared it. */
+const evidenceWaitMs = 300;
+/** Silence that replaces gossip's suspicion timeout when gossip has had the node as failed all along. */
+const suspicionMs = 4_000;
+/** The same for a node that no member knows, as after a restart of the whole cluster. */
+const unknownMs = 60_000;
+
+const none = (): Decision => ({ action: 'none' });
+const write = (command: CommandBody): Decision => ({ action: 'write', command });
+const wait = (waitMs: number): Decision => ({ action: 'wait', waitMs });
+const writeExit = (facts: RowFacts) => write(exitCommand(facts));
+
+/** A member runs under a name that has no row, an external one, or one with another node id. */
+const newMemberRules: ReadonlyArray<Rule<Facts & { readonly member: GossipMember }>> = [
+  [
+    'an agent that gave up a copied node id has not failed',
+    ({ row, member }) => isAliveAgent(row) && member.copyOf === row?.id,
+    (facts) =>
+      write({ kind: 'catalog.deregister', v: 1, node: facts.member.name, serviceId: '', checkId: '' }),
+  ],
+  [
+    'a renamed node waits until its old name has failed or left',
+    ({ idOwner }) => isAliveAgent(idOwner),
+    () => wait(soonMs),
+  ],
+  ['a new member joins', () => true, (facts) => write(joinCommand(facts, facts.member))],
+];
+
+/** The row is alive. */
+const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
+  ['nobody doubts it', (facts) => !isInDoubt(facts), none],
+  [
+    'the agent confirms its exit',
+    (facts) => outcomeOf(facts) === 'left' && currentExits(facts).length > 0,
+    writeExit,
+  ],
+  [
+    'nothing is written without proof that a majority of the servers cannot reach it',
+    (facts) => outcomeOf(facts) !== 'silent',
+    (facts) => verifyEvery(currentExits(facts).length > 0 ? soonMs : laterMs, facts),
+  ],
+  [
+    'another agent has its name',
+    ({ row, member }) =>
+      member !== undefined && isUp(member) && member.id !== row.id && member.copyOf !== row.id,
+    ({ row, member }) => write(failCommand(row, { Reason: `node id ${member?.id} took the name over` })),
+  ],
+  [
+    'the evidence may be on its way',
+    awaitsEvidence,
+    ({ changedAgoMs }) => wait(evidenceWaitMs - changedAgoMs),
+  ],
+  ['a member saw it fail or leave', (facts) => currentExits(facts).length > 0, writeExit],
+  [
+    'gossip was wrong before, and has nothing new to say',
+    ({ observations, silentMs }) => observations.some(saysGone) && silentMs >= suspicionMs,
+    writeExit,
+  ],
+  [
+    'the leader does not know it',
+    ({ row, member, silentMs }) => member?.id !== row.id && silentMs >= unknownMs,
+    writeExit,
+  ],
+  [
+    'a suspect is verified in advance, so that its failure need not wait',
+    () => true,
+    (facts) => verifyEvery(soonMs, facts),
+  ],
+];
+
+/** The row is failed or left. */
+const absentRules: ReadonlyArray<Rule<RowFacts>> = [
+  [
+    'it answers again',
+    (facts) => mayHaveReturned(facts) && outcomeOf(facts) === 'reached',
+    (facts) => write(returnCommand(facts)),
+  ],
+  [
+    'it gossips and calls again, over a network that is too slow for pings',
+    isBackButSlow,
+    (facts) => write(returnCommand(facts)),
+  ],
+  [
+    'a failed node cannot leave by itself, so an operator removed it',
+    (facts) => facts.row.state === 'failed' && facts.member?.state === 'left' && isMemberNewer(facts),
+    ({ row }) => write(leaveCommand(row, 'operator')),
+  ],
+  [
+    'the evidence came late',
+    (facts) => lateEvidence(facts) !== undefined,
+    (facts) =>
+      write({
+        kind: 'node.evidence',
+        v: 1,
+        node: facts.row.name,
+        life: facts.row.life,
+        evidence: lateEvidence(facts) as Json,
+      }),
+  ],
+  ['a member sees it, or its agent has called', mayHaveReturned, (facts) => verifyEvery(laterMs, facts)],
+  [
+    'it has been gone for long',
+    ({ isExpired }) => isExpired,
+    ({ row }) => write({ kind: 'node.reap', v: 1, node: row.name, life: row.life }),
+  ],
+];
+
+export function decide(facts: Facts): Decision {
+  const { row, member } = facts;
+  if (member !== undefined && mayJoin(facts, member)) return firstOf(newMemberRules, { ...facts, member });
+  if (row === undefined || row.external) return none();
+  const observations = facts.observations.filter(({ nodeId }) => nodeId === row.id);
+  return firstOf(row.state === 'alive' ? aliveRules : absentRules, { ...facts, row, observations });
+}
+
+function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decision {
+  const [, , decision = none] = rules.find(([, applies]) => applies(facts)) ?? [];
+  return decision(facts);
+}
+
+function mayJoin({ row, idOwner, hasAccessControl, callerId }: Facts, member: GossipMember): boolean {
+  if (!isUp(member) || member.id === '' || (row?.id === member.id && !row.external)) return false;
+  // The previous node has to fail first.
+  if (isAliveAgent(row) && member.copyOf !== row?.id) return false;
+  const takesOver = row !== undefined || idOwner !== undefined;
+  return !takesOver || !hasAccessControl || callerId === member.id;
+}
+
+function isAliveAgent(row: Facts['row']): boolean {
+  return row?.state === 'alive' && !row.external;
+}
+
+function isInDoubt(facts: RowFacts): boolean {
+  const { row, member, observations, verification } = facts;
+  if (member?.id !== row.id || member.state === 'suspect' || !isUp(member)) return true;
+  return (
+    currentExits(facts).length > 0 || (observations.some(saysGone) && verification?.outcome !== 'reached')
+  );
+}
+
+function outcomeOf({ verification, verifiedAgoMs }: Facts) {
+  return verifiedAgoMs < freshMs ? verification?.outcome : undefined;
+}
+
+function verifyEvery(intervalMs: number, facts: RowFacts): Decision {
+  const { row, hasNews, verifiedAgoMs } = facts;
+  if (!hasNews && verifiedAgoMs < intervalMs) return wait(intervalMs - verifiedAgoMs);
+  return { action: 'verify', isUrgent: row.state === 'alive' ? currentExits(facts).length > 0 : hasNews };
+}
+
+function awaitsEvidence(facts: RowFacts): boolean {
+  const exits = currentExits(facts);
+  const lacksEvidence =
+    exits.length > 0 && !hasLeft(facts, exits) && bestEvidence(facts, exits) === undefined;
+  return lacksEvidence && facts.changedAgoMs < evidenceWaitMs;
+}
+
+function mayHaveReturned({ row, member, observations, callerId }: RowFacts): boolean {
+  // A stopping server can become leader once more after its node has left.
+  if (member?.state === 'leaving') return false;
+  return callerId === row.id || observations.some(saysUp);
+}
+
+function isBackButSlow(facts: RowFacts): boolean {
+  const { row, member, callerId, silentMs } = facts;
+  const isAlive = member?.id === row.id && isReachable(member) && isMemberNewer(facts);
+  return isAlive && callerId === row.id && silentMs >= suspicionMs;
+}
+
+function isMemberNewer({ member, wallMs, rowAgoMs }: RowFacts): boolean {
+  return member !== undefined && wallMs - member.sinceMs <= rowAgoMs;
+}
+
+function lateEvidence(facts: RowFacts): unknown {
+  const { row, observations, hasEvidence } = facts;
+  if (row.state !== 'failed' || hasEvidence) return undefined;
+  const exits = observations
+    .filter(saysGone)
+    .filter(({ observer, incarnation }) => observer !== row.name && incarnation >= row.incarnation);
+  return bestEvidence(facts, exits)?.evidence;
+}

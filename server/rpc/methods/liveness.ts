@@ -1,0 +1,59 @@
+/** Observations of agents for the leader, and the probes with which it verifies them. */
+import { livenessRpc, type Observation } from '../../../proto/schema/rpc/liveness.ts';
+import { aged, observationOf } from '../../liveness/observation.ts';
+import { pingNode } from '../../liveness/ping-node.ts';
+import { type Caller, requireAgent, verifyAgent } from '../caller.ts';
+import { defineMethods } from '../method.ts';
+import { leaderTasksOf } from './context.ts';
+
+/** A running agent answers from memory. */
+const agentTimeoutMs = 1_000;
+
+export const livenessMethods = defineMethods(livenessRpc, {
+  'liveness.observe': {
+    access: ({ observations }, { caller }) => requireOwnObservations(caller, observations),
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    paramsForLeader: ({ observations }, waitedMs) => ({
+      observations: observations.map((observation) => aged(observation, waitedMs)),
+    }),
+    handle: async ({ observations }, { context, caller }) => {
+      await leaderTasksOf(context)
+        .liveness()
+        .observe(observations, caller.kind === 'local');
+      return {};
+    },
+  },
+  'liveness.probe': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: async ({ node, nodeId, ping }, { context }) => {
+      const { clock, gossip, name } = context;
+      const callAgent = () =>
+        context.agents(nodeId).map(async (agent) => {
+          await verifyAgent(context, agent, { node, nodeId });
+          await agent.call('agent.output', { node, checks: [] }, { timeoutMs: agentTimeoutMs });
+        });
+      const result = ping && (await pingNode({ clock, gossip, callAgent }, { node, nodeId, address: ping }));
+      const member = gossip.member(node);
+      return {
+        result,
+        server: name,
+        observation: member === undefined ? null : observationOf(member, name, clock.wallMs()),
+        leaderPeriods: context.leaderPeriods.list(),
+      };
+    },
+  },
+});
+
+/** Any agent may report on any node, but not in the name of another agent. */
+function requireOwnObservations(caller: Caller, observations: readonly Observation[]): void {
+  requireAgent(caller);
+  for (const { observer, evidence } of observations) {
+    caller.access().require('node:write', observer);
+    if (evidence === null) continue;
+    const { declaredBy } = evidence as { declaredBy?: unknown };
+    caller.access().require('node:write', typeof declaredBy === 'string' ? declaredBy : '');
+  }
+}

@@ -1,0 +1,43 @@
+/** Observations, and a leader of three servers whose pings the test controls. */
+import type { Clock } from '../../../proto/host.ts';
+import type { Observation } from '../../../proto/rpc.ts';
+import type { LivenessContext } from '../../../server/liveness/context.ts';
+import { FakeGossip, silent } from '../fakes.ts';
+import type { FsmHarness } from '../fsm-harness.ts';
+
+/** By default, db-1 has just seen the node fail. */
+export function observed(node: string, fields: Partial<Observation> = {}): Observation {
+  return {
+    node,
+    nodeId: `id-${node}`,
+    incarnation: 1,
+    state: 'failed',
+    fromAgoMs: 0,
+    untilAgoMs: null,
+    observer: 'db-1',
+    evidence: null,
+    ...fields,
+  };
+}
+
+/** A node answers all servers while `gossip` has it as alive. */
+export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGossip()): LivenessContext {
+  return {
+    name: 's1',
+    datacenter: 'dc1',
+    clock,
+    gossip,
+    logger: silent,
+    startedMs: clock.nowMs(),
+    hasAccessControl: false,
+    limits: {},
+    elapsedMs: () => clock.nowMs(),
+    state: () => harness.fsm.state,
+    propose: async (body) => void harness.commit(body),
+    voters: () => ['s1', 's2', 's3'],
+    probe: async (server, { node, nodeId }) => {
+      const result = gossip.member(node)?.id === nodeId ? await gossip.ping(node) : 'timeout';
+      return { server, result, observation: null, leaderPeriods: [] };
+    },
+  };
+}
