@@ -44,6 +44,10 @@ export function respondToVote(state: RaftState, request: VoteRequest): void {
     state.vote = request.from;
     state.resetElectionTimer();
   }
+  // Two pre-votes at the same time would both succeed and split the vote, so the server with the higher id ends its own.
+  if (granted && request.pre && state.role === 'preCandidate' && request.from < state.id) {
+    state.becomeFollower(state.term, null);
+  }
   const term = granted ? request.term : state.term;
   state.send({ type: 'voteResponse', to: request.from, pre: request.pre, granted, term });
 }

@@ -167,3 +167,13 @@ test('without a connection to the leader, the pre-vote starts when its lease has
   cluster.settle();
   expect(cluster.leader.id).toBe('a');
 });
+
+test('two followers that lose their leader at the same time do not split the vote', () => {
+  const cluster = new Cluster(['a', 'b', 'c'], { config: { leaseTicks: 2 } });
+  cluster.electById('a');
+  cluster.crash('a');
+  cluster.run(6);
+  for (const { core } of cluster.up) core.leaderDisconnected();
+  cluster.settle();
+  expect(cluster.leaders.map(({ id }) => id)).toEqual(['b']);
+});
