@@ -189,7 +189,7 @@ const routes: readonly Mutant[] = [
     test: 'test/agent/http/access/browser-check.test.ts',
     file: 'agent/http/access/browser-check.ts',
     from: 'dnsDomains.some((domain) => ',
-    to: 'dnsDomains.some((domain) => name.endsWith(domain) || ',
+    to: 'dnsDomains.some((domain: string) => name.endsWith(domain) || ',
   },
   {
     name: 'route-not-authorized',
