@@ -1,10 +1,10 @@
 /** Delivers the warnings about the servers. It uses neither the routes nor the task of notifications, whose failure it has to report. */
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
+import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { ServerWarning } from '../fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../leader/context.ts';
-import type { Alert, Notification } from '../notify/notification.ts';
+import type { Alert, Notification, Receiver } from '../notify/notification.ts';
 import { notificationOf } from '../notify/text/render.ts';
 import type { Delivery } from './delivery.ts';
 
@@ -27,6 +27,7 @@ export class WarningSender {
   readonly #leader: LeaderContext;
   readonly #delivery: Delivery;
   readonly #signal: AbortSignal;
+  readonly #receivers = new WeakMap<ReceiverConfig, Receiver>();
   /** Receivers with a request in progress, or with a pause after one. */
   readonly #busy = new Set<string>();
   /** When the open warnings are next sent again to a receiver; see `Receiver.refreshMs`. */
@@ -55,10 +56,11 @@ export class WarningSender {
     }
   }
 
-  async #sendAll(config: NotifyConfig, settings: NotifyConfig['receivers'][number]): Promise<void> {
+  async #sendAll(config: NotifyConfig, settings: ReceiverConfig): Promise<void> {
     const { state, clock, propose } = this.#leader;
     const { name } = settings;
-    const receiver = await this.#delivery.makeReceiver(settings);
+    const receiver = this.#receivers.get(settings) ?? (await this.#delivery.makeReceiver(settings));
+    this.#receivers.set(settings, receiver);
     const isRefreshDue =
       receiver.refreshMs !== undefined && clock.nowMs() >= (this.#refreshAtMs.get(name) ?? 0);
     if (isRefreshDue) this.#refreshAtMs.set(name, clock.nowMs() + receiver.refreshMs!);
