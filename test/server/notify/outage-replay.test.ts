@@ -43,6 +43,8 @@ test('a power failure is five messages, and hosts that stay down do not hide the
   (await cluster.leader()).crash();
   await set(hosts.slice(30), 'critical');
   const failures = await messagesAfter(90_000);
+  // The former leader stays down, which is another problem.
+  expect(failures.pop()!.alerts).toMatchObject([{ check: '_server_voter' }]);
   expect(failures.map(({ kind, total }) => `${kind} ${total}`)).toEqual([
     ...Array(4).fill('firing 1'),
     'outage 200',
