@@ -9,7 +9,7 @@ export function observationOf(member: GossipMember, observer: string, wallMs: nu
   const source =
     exitReason === undefined
       ? { observer, evidence: null }
-      : { observer: node, evidence: { reason: 'exit', error: exitReason } };
+      : { observer: node, evidence: { Reason: `The agent has exited with an error: ${exitReason}` } };
   return { node, nodeId, incarnation, state, fromAgoMs, untilAgoMs: null, ...source };
 }
 

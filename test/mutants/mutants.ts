@@ -1,5 +1,6 @@
 import { accessMutants } from './access-mutants.ts';
 import { coreMutants } from './core-mutants.ts';
+import { livenessMutants } from './liveness-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { notifyMutants } from './notify-mutants.ts';
 import { pastMutants } from './past-mutants.ts';
@@ -13,4 +14,5 @@ export const mutants: readonly Mutant[] = [
   ...systemMutants,
   ...notifyMutants,
   ...accessMutants,
+  ...livenessMutants,
 ];

@@ -1,8 +1,10 @@
-/** `rollcall why NODE`: the evidence for the latest failure of a node. */
+/** `rollcall why NODE`: the evidence for the latest failure of a node, and who cannot reach it now. */
 
 import { Command } from 'commander';
+import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
+import type { ApiCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { makeClient, readLocal, withExitErrors } from '../events/event-client.ts';
 import { type Api, HttpError } from '../http-api.ts';
@@ -25,8 +27,10 @@ export function command(io: Io): Command {
         if (await hasUnrecordedFailure(api, node)) {
           return await printFromGossip(api, new Error('the servers have no leader'), node, options, io);
         }
+        const warning = await readWarning(api, node);
         await printFromLog(
           await io.progress('Searching the event log', () => readHistory(api, node)),
+          warning,
           node,
           options,
           io,
@@ -46,13 +50,24 @@ async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
   );
 }
 
+/** The check that says which members cannot reach the node. The failures are shown also if it cannot be read. */
+async function readWarning(api: Api, node: string): Promise<ApiCheck | undefined> {
+  const checks = await api.json(`/v1/health/node/${encodeURIComponent(node)}`).catch(() => []);
+  return checks.find(({ CheckID }) => CheckID === builtInChecks.reachability.id);
+}
+
 async function printFromLog(
   events: readonly HealthEvent[],
+  warning: ApiCheck | undefined,
   node: string,
   options: SharedOptions,
   io: Io,
 ): Promise<void> {
   const failed = events.findLast((event) => event.Kind === 'node.failed');
+  if (warning !== undefined && options.format !== 'json')
+    await io.print(`Warning since ${warning.LastChange}: ${stripControlChars(warning.Output)}\n`);
+  if (warning !== undefined && failed === undefined)
+    return options.format === 'json' ? printJson(io, [warning]) : undefined;
   if (failed === undefined) {
     await warnIfHidden(apiOf(options, io), io);
     await requireNode(apiOf(options, io), node);
@@ -62,7 +77,7 @@ async function printFromLog(
     (event) => event === failed || (event.Kind === 'node.evidence' && event.Ref === failed.Offset),
   );
   const since = events.filter((event) => event.Offset > failed.Offset && event.Kind !== 'node.evidence');
-  if (options.format === 'json') return printJson(io, [...evidence, ...since]);
+  if (options.format === 'json') return printJson(io, [...evidence, ...since, ...(warning ? [warning] : [])]);
   await io.print(
     `${stripControlChars(node)} was declared failed at ${whenOf(failed, io)} (event ${failed.Offset}).\n`,
   );

@@ -1,6 +1,7 @@
 /** The evidence of a `node.failed` event as text. */
 
 import { formatDuration } from '../../../proto/text/duration.ts';
+import { evidenceReason } from '../../../proto/text/evidence-reason.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import type { FailureEvidence } from '../../gossip/detector/explain-failure.ts';
 import { plainDisplay, stripControlChars } from '../terminal.ts';
@@ -11,7 +12,9 @@ type Evidence = FailureEvidence & { readonly lastProbe: Probe };
 
 /** Indented lines with a newline at the end. Evidence in another format (of an older or newer agent) is shown as JSON. */
 export function formatEvidence(evidence: unknown, { columns } = plainDisplay): string {
-  const lines = isKnownFormat(evidence) ? describe(evidence) : [JSON.stringify(evidence)];
+  const lines = isKnownFormat(evidence)
+    ? describe(evidence)
+    : [evidenceReason(evidence) ?? JSON.stringify(evidence)];
   return `${lines.map((line) => `  ${wrap(stripControlChars(line), columns - 4).join('\n    ')}`).join('\n')}\n`;
 }
 

@@ -1,5 +1,6 @@
 /** Why the node was declared failed the last time (`rollcall why`). */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { evidenceReason } from '../../../proto/text/evidence-reason.ts';
 import { At } from '../parts/since.tsx';
 import { tellFailure } from '../text/failure-story.ts';
 import { formatClock } from '../text/time.ts';
@@ -29,8 +30,9 @@ function Story({ failure, events }: { failure: HealthEvent; events: readonly Hea
   const evidence = events.find(
     ({ Kind, Ref }) => Kind === 'node.evidence' && Ref === failure.Offset,
   )?.Evidence;
-  const story = tellFailure(failure.Evidence ?? evidence);
-  if (story === null) return <p>The event log has no evidence for it.</p>;
+  const story = tellFailure(failure.Evidence) ?? tellFailure(evidence);
+  if (story === null)
+    return <p>{evidenceReason(failure.Evidence) ?? 'The event log has no evidence for it.'}</p>;
   return (
     <>
       <p>

@@ -1,12 +1,12 @@
 /** The evidence of a `node.failed` event in one sentence. `rollcall why NODE` shows all of it. */
+
+import { evidenceReason } from '../../../proto/text/evidence-reason.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 
 /** '' for evidence in another format, of an older or newer agent. `agent/gossip/detector/explain-failure.ts` creates it. */
 export function evidenceSentence(evidence: unknown): string {
-  if (isRecord(evidence) && evidence.reason === 'exit')
-    return `The agent has exited with an error: ${evidence.error}`;
-  if (!isRecord(evidence) || !isRecord(evidence.lastProbe)) return '';
+  if (!isRecord(evidence) || !isRecord(evidence.lastProbe)) return evidenceReason(evidence) ?? '';
   const { declaredBy, lastProbe, confirmations, reason } = evidence;
   const { address, helpers } = lastProbe;
   if (typeof declaredBy !== 'string' || typeof address !== 'string') return '';

@@ -470,7 +470,9 @@ test('an exit by error in gossip is a failure with its reason, but only when the
   expect(proposed).toEqual([]);
   results['web-1'] = ['left'];
   await clock.settleFor(1_000);
-  expect(harness.events.slice(1)).toMatchObject([{ Kind: 'node.failed', Evidence: { error: 'disk full' } }]);
+  expect(harness.events.slice(1)).toMatchObject([
+    { Kind: 'node.failed', Evidence: { Reason: 'The agent has exited with an error: disk full' } },
+  ]);
 });
 
 test('2,000 nodes that fail at once are all written, a limited number at a time', async () => {

@@ -128,3 +128,21 @@ test('without a leader, why shows a failure that is not yet in the event log', a
   };
   expect((await ask(answers, ['why', 'web-2'])).out).toMatch(/no leader.*\nweb-2 was declared failed/);
 });
+
+test('why says who cannot reach a node that has not failed', async () => {
+  const check = {
+    CheckID: '_agent_reachability',
+    LastChange: '2026-11-22T03:12:01.200Z',
+    Output: 'a cannot reach web-2.',
+  };
+  const answers = { ...log(), 'GET /v1/health/node/web-2': { body: JSON.stringify([check]) } };
+  expect(await ask(answers, ['why', 'web-2'])).toMatchObject({
+    code: 0,
+    out: 'Warning since 2026-11-22T03:12:01.200Z: a cannot reach web-2.\n',
+  });
+});
+
+test('why prints the evidence of the servers as a sentence', async () => {
+  const failed = event(40, { Kind: 'node.failed', Evidence: { Reason: 's1 probed 10.0.0.2: no answer.' } });
+  expect((await ask(log(failed), ['why', 'web-2'])).out).toContain('\n  s1 probed 10.0.0.2: no answer.\n');
+});

@@ -1,0 +1,73 @@
+/** What the event log and the catalog say about hosts on a broken network. */
+import { expect, test } from 'vitest';
+import { WholeSystem } from './cluster.ts';
+
+/** Three servers and a1 in zone a, and three agents in zone b. */
+async function start() {
+  const system = await WholeSystem.create({ seed: 'liveness', servers: 3, agents: 4 });
+  for (const [index, host] of system.hosts.entries()) {
+    host.configure = (config) => ({ ...config, nodeMeta: { zone: index < 4 ? 'a' : 'b' } });
+  }
+  system.start();
+  await system.clock.settleFor(20_000);
+  const { last } = system.referenceLog;
+  /** Runs on, and returns all events since the start of the cluster was complete. */
+  const eventsAfter = async (ms: number) => {
+    await system.clock.settleFor(ms);
+    expect(system.violations.list).toEqual([]);
+    return system.referenceLog.events.slice(last).map(({ Kind, Node }) => `${Kind} ${Node}`);
+  };
+  return { system, eventsAfter, a1: system.clients[0]! };
+}
+
+test.each(['drop', 'reject'] as const)(
+  'a firewall (%s) between a zone and a host causes one warning until it is removed',
+  async (action) => {
+    const { system, eventsAfter, a1 } = await start();
+    const repair = system.cut(system.clients.slice(1), [a1], { action });
+    expect(await eventsAfter(130_000)).toEqual(['check.added a1']);
+    expect(system.referenceLog.events.at(-1)).toMatchObject({
+      Check: '_agent_reachability',
+      To: 'warning',
+      Output: 'zone b (a2, a3, a4) cannot reach a1, but zone a (s1, s2, s3) can. Its agent is running.',
+    });
+    repair();
+    expect(await eventsAfter(20_000)).toEqual(['check.added a1', 'check.removed a1']);
+  },
+);
+
+test('a leader that is cut from all client agents gets the only warning, and still logs a failure and a return', async () => {
+  const { system, eventsAfter, a1 } = await start();
+  const leader = system.leader!;
+  system.cut([leader], system.clients);
+  expect(await eventsAfter(60_000)).toEqual([`check.added ${leader.name}`]);
+  a1.end('power');
+  expect((await eventsAfter(30_000)).slice(1, 2)).toEqual(['node.failed a1']);
+  a1.start();
+  expect(await eventsAfter(20_000)).toContain('node.recovered a1');
+});
+
+test('a host whose gossip port is blocked has a warning, and fails when it dies', async () => {
+  const { system, eventsAfter, a1 } = await start();
+  system.split([a1], { traffic: ['gossip-udp', 'gossip-tcp'] });
+  expect(await eventsAfter(120_000)).toEqual(['check.added a1']);
+  a1.end('power');
+  expect(await eventsAfter(9_000)).toContain('node.failed a1');
+});
+
+test('a killed agent is logged as soon as the second for a restart has passed', async () => {
+  const { system, eventsAfter, a1 } = await start();
+  a1.end('kill');
+  expect(await eventsAfter(1_000)).toEqual([]);
+  expect(await eventsAfter(100)).toEqual(['node.failed a1']);
+  expect(system.referenceLog.events.at(-1)?.Evidence).toMatchObject({ reason: 'refused' });
+});
+
+test('with UDP blocked everywhere, only a dead host fails, and before the longest suspicion timeout', async () => {
+  const { system, eventsAfter, a1 } = await start();
+  system.cut(system.hosts, system.hosts, { traffic: ['gossip-udp'] });
+  expect(await eventsAfter(30_000)).toEqual([]);
+  a1.end('power');
+  expect(await eventsAfter(20_000)).toEqual(['node.failed a1']);
+  expect(await eventsAfter(30_000)).toEqual(['node.failed a1']);
+});
