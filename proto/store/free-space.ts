@@ -1,5 +1,6 @@
 /** When the file system of a data directory is nearly full. */
-import type { DiskSpace } from '../host.ts';
+import { ExpectedError } from '../errors.ts';
+import type { Disk, DiskSpace } from '../host.ts';
 
 const mebibyte = 2 ** 20;
 
@@ -9,4 +10,11 @@ const mebibyte = 2 ** 20;
  */
 export function freeBytesMin({ totalBytes }: DiskSpace): number {
   return Math.min(Math.max(totalBytes / 10, 64 * mebibyte), 2_048 * mebibyte, totalBytes / 2);
+}
+
+/** Rejects with CANNOT_WRITE when less than 1 MiB is free. Resolves if the file system does not report its size. */
+export async function requireFreeSpace(disk: Disk, folder: string): Promise<void> {
+  const space = await disk.space?.(folder).catch(() => undefined);
+  if (space === undefined || space.totalBytes === 0 || space.freeBytes >= mebibyte) return;
+  throw new ExpectedError('CANNOT_WRITE', `cannot write to ${folder}: the disk is full`);
 }

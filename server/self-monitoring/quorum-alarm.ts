@@ -16,6 +16,7 @@ import type { GossipView } from '../gossip-view.ts';
 import type { NotifyPorts } from '../notify/notify-task.ts';
 import type { Notice } from '../notify/records.ts';
 import { notificationOf } from '../notify/text/render.ts';
+import type { SentAlarms } from './sent-alarms.ts';
 
 export interface QuorumAlarmOptions {
   readonly id: ServerId;
@@ -42,6 +43,7 @@ const exitMsMax = 2_500;
 
 export class QuorumAlarm {
   readonly #options: QuorumAlarmOptions;
+  readonly #saved: SentAlarms;
   readonly #stopped = new AbortController();
   #progress: { readonly period: string; readonly atMs: number } | null = null;
   #stalledMs = 0;
@@ -53,13 +55,15 @@ export class QuorumAlarm {
   #loss: Loss | null = null;
   #lastPeriod = '';
 
-  constructor(options: QuorumAlarmOptions) {
+  constructor(options: QuorumAlarmOptions, saved: SentAlarms) {
+    this.#saved = saved;
     this.#options = options;
   }
 
   start(): void {
     const { clock } = this.#options;
     this.#checkedMs = clock.nowMs();
+    void this.#restore();
     void every({ clock, signal: this.#stopped.signal, intervalMs: checkMs }, () => this.#check());
   }
 
@@ -84,12 +88,23 @@ export class QuorumAlarm {
   async beforeExit(): Promise<void> {
     const { clock, notify } = this.#options;
     if (this.#progress === null || this.#otherServers().length > 0) return;
-    this.#loss ??= this.#describe(
-      'The last server has stopped because of an error. The end of this problem will not be notified.',
-    );
+    this.#loss ??= this.#describe('The last server has stopped because of an error.');
     const names = notify.config()?.onQuorumLoss.filter((name) => !this.#isNotified(name)) ?? [];
     const sent = Promise.all(names.map((name) => this.#send(name, 'quorum_lost')));
     await Promise.race([sent, sleep(clock, exitMsMax, this.#stopped.signal)]);
+  }
+
+  async #restore(): Promise<void> {
+    for (const alarm of await this.#saved.list()) {
+      this.#loss ??= {
+        incident: alarm.incident,
+        alerts: [],
+        total: 0,
+        createdMs: this.#options.clock.wallMs(),
+      };
+      if (alarm.incident === this.#loss.incident) this.#notified.add(alarm.receiver);
+      else void this.#saved.remove(alarm);
+    }
   }
 
   async #check(): Promise<void> {
@@ -102,6 +117,8 @@ export class QuorumAlarm {
     const others = this.#stalledMs >= askAfterMs && names.length > 0 ? this.#otherServers() : [];
     await Promise.all(others.map((other) => this.#ask(other)));
     if (this.#stalledMs < askAfterMs) {
+      // A server that has just started does not know yet whether the quorum is back.
+      if (this.#progress === null) return;
       this.#notifiedByOthers.clear();
       for (const name of this.#notified) void this.#send(name, 'quorum_back');
       if (this.#sending.size === 0) this.#loss = null;
@@ -178,9 +195,17 @@ export class QuorumAlarm {
     if (failure !== null) {
       logger.warn(`${name} was not notified of the quorum: ${failure}`);
       await sleep(clock, retryMs, this.#stopped.signal);
-    } else if (kind === 'quorum_lost') this.#notified.add(name);
-    else this.#notified.delete(name);
+    }
     this.#sending.delete(name);
+    if (failure !== null || this.#loss === null) return;
+    const alarm = { incident: this.#loss.incident, receiver: name };
+    if (kind === 'quorum_lost') {
+      this.#notified.add(name);
+      await this.#saved.add(alarm);
+    } else {
+      this.#notified.delete(name);
+      await this.#saved.remove(alarm);
+    }
   }
 
   /** Resolves with the reason for another attempt, or with null. */

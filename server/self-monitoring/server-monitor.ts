@@ -6,6 +6,7 @@ import type { ProbeAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
 import type { ServerFolder } from '../host.ts';
 import { DiskProbe } from './disk-probe.ts';
 import { QuorumAlarm, type QuorumAlarmOptions } from './quorum-alarm.ts';
+import { SentAlarms } from './sent-alarms.ts';
 
 export interface ServerMonitorOptions extends QuorumAlarmOptions {
   readonly disk: Disk;
@@ -19,8 +20,9 @@ export class ServerMonitor {
 
   constructor(options: ServerMonitorOptions) {
     this.#options = options;
-    this.#disk = new DiskProbe(options.disk, options.clock, dirname(options.folder.part('raft')));
-    this.alarm = new QuorumAlarm(options);
+    const folder = dirname(options.folder.part('raft'));
+    this.#disk = new DiskProbe(options.disk, options.clock, folder);
+    this.alarm = new QuorumAlarm(options, new SentAlarms(options.disk, folder));
   }
 
   /** Answers a probe of the leader. */

@@ -2,6 +2,7 @@
 
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { Endpoint } from '../../../proto/host.ts';
+import { requireFreeSpace } from '../../../proto/store/free-space.ts';
 import type { NotifyPorts } from '../../../server/notify/notify-task.ts';
 import { RpcTransport } from '../../../server/rpc/transport.ts';
 import { Server } from '../../../server/server.ts';
@@ -33,6 +34,8 @@ export async function startServer(
   { makeReceiver, ping } = realReceivers(context),
 ): Promise<ListeningServer> {
   const { config, folder, disk, clock, random, logger, identity } = context;
+  // Before gossip starts: otherwise each round of a restart loop would be notified as a recovery.
+  await requireFreeSpace(disk, folder.path);
   const gossip = new DeferredGossipView(random);
   const bind = { host: config.bind.host, port: config.ports.server };
   let transport: RpcTransport | null = null;

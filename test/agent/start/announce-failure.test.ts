@@ -16,3 +16,14 @@ test.each(['leader', 'follower'])(
     expect(aboutNode[0]!.text).toMatch(/exited with an error: .*(full|ENOSPC)/);
   },
 );
+
+test('a server without free space does not recover, although its preallocated files can be written', async () => {
+  const { followers, wait, told } = await startSystem();
+  const server = followers[0]!;
+  server.end('kill');
+  await wait(15);
+  server.host.disk.reportedSpace = { freeBytes: 0, totalBytes: 2 ** 30 };
+  server.start();
+  await wait(30);
+  expect(told()).toEqual(['firing']);
+});

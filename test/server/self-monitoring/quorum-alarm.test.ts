@@ -71,5 +71,10 @@ test.each([1, 3])(
     await wait(40);
     expect(received()[0]).toMatchObject({ kind: 'quorum_lost', text: expect.stringMatching(/full|ENOSPC/) });
     expect(received().length).toBeLessThanOrEqual(count);
+    for (const { host } of system.servers) host.disk.isFull = false;
+    await wait(40);
+    expect(received().findLast(({ incident }) => incident === received()[0]!.incident)!.kind).toBe(
+      'quorum_back',
+    );
   },
 );
