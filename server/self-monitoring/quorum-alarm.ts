@@ -54,6 +54,7 @@ export class QuorumAlarm {
   readonly #sending = new Set<string>();
   #loss: Loss | null = null;
   #lastPeriod = '';
+  #isExiting = false;
 
   constructor(options: QuorumAlarmOptions, saved: SentAlarms) {
     this.#saved = saved;
@@ -88,6 +89,8 @@ export class QuorumAlarm {
   async beforeExit(): Promise<void> {
     const { clock, notify } = this.#options;
     if (this.#progress === null || this.#otherServers().length > 0) return;
+    // Otherwise the progress of a moment ago would end the alarm while this process stops.
+    this.#isExiting = true;
     this.#loss ??= this.#describe('The last server has stopped because of an error.');
     const names = notify.config()?.onQuorumLoss.filter((name) => !this.#isNotified(name)) ?? [];
     const sent = Promise.all(names.map((name) => this.#send(name, 'quorum_lost')));
@@ -118,7 +121,7 @@ export class QuorumAlarm {
     await Promise.all(others.map((other) => this.#ask(other)));
     if (this.#stalledMs < askAfterMs) {
       // A server that has just started does not know yet whether the quorum is back.
-      if (this.#progress === null) return;
+      if (this.#progress === null || this.#isExiting) return;
       this.#notifiedByOthers.clear();
       for (const name of this.#notified) void this.#send(name, 'quorum_back');
       if (this.#sending.size === 0) this.#loss = null;

@@ -64,6 +64,8 @@ test.each([1, 3])(
   'when the disks of all %i servers are full, the alarm has the reason and the heartbeat stops',
   async (count) => {
     const { system, wait, received, setShop, hasHeartbeat } = await startSystem(count);
+    // This delays the exit, during which the alarm must not end.
+    system.receivers.block(system.servers, ['unsteady']);
     for (const { host } of system.servers) host.disk.isFull = true;
     setShop(false);
     await wait(15);

@@ -1,11 +1,17 @@
-/** A simulated cluster whose only route matches critical problems. */
+/** A simulated cluster with default deny, whose only route matches critical problems. */
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { WholeSystem } from '../../sim/system/cluster.ts';
 import { notifySettings, receiverNames } from '../../sim/system/receivers.ts';
 
+const root = '5b1f0c52-8f0e-4d55-9c3a-0f6a1d2e7b44';
+const accessControl = {
+  acl: { defaultPolicy: 'deny', downPolicy: 'extend-cache', tokenTtlMs: 30_000, keepsTokens: false },
+  aclTokens: { initialManagement: root, agent: root, default: '', dns: '', agentRecovery: '' },
+} as const;
+
 export async function startSystem(servers = 3) {
   const routes = [{ receiver: [...receiverNames], match: { severity: 'critical' as const } }];
-  const settings = { notify: notifyConfigOf({ ...notifySettings, routes }) };
+  const settings = { ...accessControl, notify: notifyConfigOf({ ...notifySettings, routes }) };
   const system = await WholeSystem.create({ seed: 'self-monitoring', servers, agents: 1, settings });
   const wait = (seconds: number) => system.clock.settleFor(seconds * 1_000);
   system.start();
