@@ -26,6 +26,8 @@ npm run sim -- --notify [OPTIONS]   notifications of three servers
 
 if (isMainThread) await main();
 else {
+  // Stack traces take 5 % of the time. A seed that is repeated alone has them.
+  Error.stackTraceLimit = 0;
   const port = parentPort!;
   port.on('message', (seed: string) => {
     void runSeed(seed, workerData as SeedOptions).then((result) => port.postMessage(result));
@@ -122,7 +124,7 @@ async function runInParallel(
   const work = async () => {
     let worker: Worker | null = null;
     for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
-      worker ??= new Worker(new URL(import.meta.url), { workerData: options });
+      worker ??= new Worker(new URL(import.meta.url), { workerData: options, resourceLimits: { maxYoungGenerationSizeMb: 192 } });
       worker.postMessage(seed);
       try {
         const [result] = (await once(worker, 'message')) as [SeedResult];

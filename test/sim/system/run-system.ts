@@ -38,7 +38,7 @@ export interface SystemRunResult {
 }
 
 /** How long lasting faults stay after the last fault of a round. The longest exceeds the time in which a person must be told. */
-const holdMs = [0, 10_000, 25_000, 45_000, 65_000, 130_000];
+const holdMs = [0, 10_000, 25_000, 45_000, 65_000, 130_000, 130_000];
 /** After lasting faults, the next attempt to reach a failed member or a receiver may be this far away. */
 const backOffMs = 60_000;
 const pollMs = 500;
@@ -128,7 +128,8 @@ class SystemRun {
     const { clock } = this.#system;
     const random = this.#random;
     this.#faults.failProgram();
-    await clock.settleFor(random.pick(holdMs) + random.between(0, 10_000));
+    const leftMs = Math.max(0, this.#durationMs - clock.nowMs());
+    await clock.settleFor(random.pick(holdMs.filter((ms) => ms <= leftMs)) + random.between(0, 10_000));
     const affected = this.#faults.heal();
     if (random.chance(0.4)) return;
     await clock.settleFor(random.between(0, random.pick([3_000, 3_000, 25_000])));
