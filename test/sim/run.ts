@@ -124,7 +124,10 @@ async function runInParallel(
   const work = async () => {
     let worker: Worker | null = null;
     for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
-      worker ??= new Worker(new URL(import.meta.url), { workerData: options, resourceLimits: { maxYoungGenerationSizeMb: 192 } });
+      worker ??= new Worker(new URL(import.meta.url), {
+        workerData: options,
+        resourceLimits: { maxYoungGenerationSizeMb: 192 },
+      });
       worker.postMessage(seed);
       try {
         const [result] = (await once(worker, 'message')) as [SeedResult];
@@ -153,7 +156,6 @@ function report({ seed, failures, summary, repeat }: SeedResult): void {
 }
 
 function faultKinds(text: string): SystemFaultKind[] {
-  if (text === 'all') return [...systemFaultKinds];
   return text.split(',').map((kind) => {
     if (isSystemFaultKind(kind)) return kind;
     return exitWithUsageError(`--faults: unknown kind "${kind}"; known are ${systemFaultKinds.join(', ')}`);

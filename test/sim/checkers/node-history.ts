@@ -1,6 +1,8 @@
 /**
  * Records what happened to one node and compares it with the event log: each absence must be there once, with its kind, and
  * each change of a check once and in order. Absences that were too short to be detected may be missing.
+ *
+ * Everything that may be missing is a sentence in docs/events.md, "What the log may leave out".
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { wallStartMs } from '../machine/clock.ts';
@@ -109,7 +111,6 @@ export class NodeHistory {
 
   /** Absences that ended before the node joined the catalog may be missing. */
   #compareAbsences(events: readonly HealthEvent[], joinedMs: number, nowMs: number): string {
-    const absences = this.absences.filter((absence) => !this.#isPartOfCut(absence));
     const missing = new Set(this.absences);
     for (const event of events) {
       const { Kind, To, Offset } = event;
@@ -119,20 +120,19 @@ export class NodeHistory {
       else if (To !== 'failed' || !this.cutOff.overlaps(0, timeOf(event)))
         return `event ${Offset} says that ${this.name} ${To}, but it did not`;
     }
-    for (const absence of absences.filter((each) => missing.has(each))) {
+    for (const absence of missing) {
       const { kind, fromMs, untilMs } = absence;
-      if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < detectedMs[kind]) continue;
+      // The servers see one failure, from the start of the cut on, whatever the host does meanwhile.
+      const isCutOff = this.cutOff.overlaps(fromMs - verdictMs, fromMs + 1_000);
+      if (isCutOff && isAbsentSince(events, fromMs)) continue;
+      const neededMs = detectedMs[isCutOff ? 'failed' : kind];
+      if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < neededMs) continue;
       // A short return may be missing too. The event log then has two absences as one.
       const before = this.absences[this.absences.indexOf(absence) - 1];
       if (before !== undefined && !missing.has(before) && fromMs - before.untilMs < detectedMs.left) continue;
       return `${this.name} ${kind} at ${(fromMs / 1_000).toFixed(3)} s, and the event log does not have it`;
     }
     return '';
-  }
-
-  /** For the servers the host is absent already. `liveness.ts` checks the events of that time. */
-  #isPartOfCut({ fromMs }: Absence): boolean {
-    return this.cutOff.overlaps(fromMs - verdictMs, fromMs + 1_000);
   }
 
   #compareResults(events: readonly HealthEvent[]): string {
@@ -168,6 +168,12 @@ export class NodeHistory {
     }
     return '';
   }
+}
+
+/** Whether the log has the node as absent at this time or later. */
+function isAbsentSince(events: readonly HealthEvent[], fromMs: number): boolean {
+  const last = events.findLast(({ Kind }) => isNodeState(Kind));
+  return last !== undefined && (last.To !== 'alive' || (last.From !== '' && timeOf(last) >= fromMs));
 }
 
 /** Virtual milliseconds. */

@@ -1,4 +1,5 @@
 /** What must be true of the whole system within a bounded time after the last fault. */
+import { isExpected } from '../../../proto/errors.ts';
 import type { CatalogRows } from '../../../proto/rpc.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { missedFailure } from '../checkers/liveness.ts';
@@ -70,7 +71,13 @@ function memberDifference(observer: SystemHost, host: SystemHost): string {
 async function catalogOf({ api }: SystemHost): Promise<CatalogRows | null> {
   if (api === null) return null;
   const params = { query: { of: 'all' }, mode: 'stale', maxStaleMs: null } as const;
-  return (await api.rpc.call('catalog.query', params)).rows;
+  try {
+    return (await api.rpc.call('catalog.query', params)).rows;
+  } catch (error) {
+    // It is still starting.
+    if (isExpected(error, 'NO_LEADER')) return null;
+    throw error;
+  }
 }
 
 function catalogDifference({ nodes, checks }: CatalogRows, host: SystemHost): string {

@@ -50,11 +50,10 @@ export class SystemFaults {
   #affected: SystemHost[] | null = null;
 
   /** `kinds`: injects only these kinds, so that the run of a seed stays the same when new kinds are added. Default: all. */
-  constructor(system: WholeSystem, kinds?: readonly SystemFaultKind[]) {
+  constructor(system: WholeSystem, kinds = systemFaultKinds) {
     this.#system = system;
     this.#random = system.random.fork('faults');
-    const all = kinds ?? hostFaultKinds;
-    this.#kinds = all.flatMap((kind) => Array.from({ length: shares[kind] }, () => kind));
+    this.#kinds = kinds.flatMap((kind) => Array.from({ length: shares[kind] }, () => kind));
   }
 
   get hasLasting(): boolean {

@@ -1,24 +1,26 @@
-/** Simulates whole agents and servers. `ROLLCALL_SYSTEM_SEEDS` is the number of seeds, 200 in CI. */
+/** Simulates whole agents and servers. `ROLLCALL_SYSTEM_SEEDS` is the number of seeds, 70 in CI. */
 import { expect, test } from 'vitest';
+import { hostFaultKinds } from './faults.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './run-system.ts';
 
-const shortCount = 20;
-const count = Number(process.env.ROLLCALL_SYSTEM_SEEDS ?? shortCount);
-/** One round of faults, and several in CI. */
-const minutes = count > shortCount ? 0.5 : 0.15;
+const count = Number(process.env.ROLLCALL_SYSTEM_SEEDS ?? 4);
+const seeds = Array.from({ length: count }, (_, index) => index + 1);
 
 async function expectConvergence(options: SystemRunOptions): Promise<void> {
   const { violations } = await runSystemSeed(options);
   expect(violations, `repeat with: ${repeatSystemRun(options)}`).toEqual([]);
 }
 
-test.each(Array.from({ length: count }, (_, index) => index + 1))(
-  'seed %i: member lists, catalog and event log converge after the faults',
-  (seed) => expectConvergence({ seed, minutes }),
+test.each(seeds)('seed %i: the event log and the notifications are true under all kinds of faults', (seed) =>
+  expectConvergence({ seed, minutes: 3 }),
+);
+
+test.each(seeds)('seed %i: member lists, catalog and event log converge after faults of hosts', (seed) =>
+  expectConvergence({ seed, minutes: 0.5, faults: hostFaultKinds }),
 );
 
 test('the same seed gives the same run', async () => {
-  const options = { seed: 'twice', nodes: 3, agents: 10, minutes: 0.15 };
+  const options = { seed: 'twice', nodes: 3, agents: 4, minutes: 1 };
   expect(await runSystemSeed(options)).toEqual(await runSystemSeed(options));
 });
 

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { wallStartMs } from '../machine/clock.ts';
+import { falseFailure, missedFailure } from './liveness.ts';
+import { NodeHistory } from './node-history.ts';
+
+function event(atMs: number, Kind: string, From: string, To: string): HealthEvent {
+  const Time = new Date(wallStartMs + atMs).toISOString();
+  return { Offset: atMs, Kind, Node: 'web', From, To, Time, ObservedAt: Time } as HealthEvent;
+}
+
+const joined = event(0, 'node.joined', '', 'alive');
+const failed = (atMs: number) => event(atMs, 'node.failed', 'alive', 'failed');
+
+test('a cut explains a failure while it lasts, but not one before it or long after it', () => {
+  const history = new NodeHistory('web');
+  history.cutOff.set(true, 10_000);
+  history.cutOff.set(false, 30_000);
+  expect(falseFailure(history, failed(20_000))).toBe('');
+  for (const atMs of [9_000, 41_000]) expect(falseFailure(history, failed(atMs))).toContain('but it ran');
+});
+
+test('a host that is gone must be logged within a minute, and must not recover while it is gone', () => {
+  const history = new NodeHistory('web');
+  history.gone.set(true, 10_000);
+  const missed = (...events: HealthEvent[]) => missedFailure(history, [joined, ...events], 100_000);
+  expect(missed(failed(20_000))).toBe('');
+  expect(missed(failed(80_000))).toContain('as alive');
+  expect(missed(failed(20_000), event(90_000, 'node.recovered', 'failed', 'alive'))).toContain('as alive');
+});
+
+test('a host that stops while it is cut off must be in the log, as failed or as left', () => {
+  const history = new NodeHistory('web');
+  history.cutOff.set(true, 10_000);
+  history.left('left', 30_000);
+  expect(history.compare([joined, failed(20_000)], 60_000)).toBe('');
+  expect(history.compare([joined], 60_000)).toContain('does not have it');
+});
