@@ -26,6 +26,8 @@ export async function notConverged(system: WholeSystem): Promise<string> {
 export async function stateDifference(system: WholeSystem): Promise<string> {
   const { hosts, servers, referenceLog, clock } = system;
   if (system.leader === undefined) return 'there is no leader';
+  const restarting = hosts.find(({ isRestarting }) => isRestarting);
+  if (restarting !== undefined) return `${restarting.name} is restarting`;
   for (const observer of hosts.filter((host) => host.up)) {
     for (const host of hosts) {
       const difference = memberDifference(observer, host);

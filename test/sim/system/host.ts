@@ -56,6 +56,8 @@ export class SystemHost {
   ];
   /** Changes the configuration at the next start or reload. */
   configure = (config: AgentConfig): AgentConfig => config;
+  /** The agent has ended because of an error, and the service manager will start it again. */
+  isRestarting = false;
   readonly #ports: SystemHostPorts;
   #agent: Agent | null = null;
   #api: HttpContext | null = null;
@@ -96,6 +98,7 @@ export class SystemHost {
   start(): void {
     const process = this.host.boot();
     this.#stopping = false;
+    this.isRestarting = false;
     this.#api = null;
     this.#agent = null;
     // With a full disk it may not get far enough to return.
@@ -151,6 +154,7 @@ export class SystemHost {
 
   /** The agent ends by itself. */
   #fail(): void {
+    this.isRestarting = true;
     if (!this.#stopping) this.history.left('failed', this.#ports.clock.nowMs());
     this.#stopping = true;
   }
