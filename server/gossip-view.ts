@@ -12,6 +12,12 @@ export interface ServerTags {
   readonly expect: number;
 }
 
+/** A status change that was sent by gossip. Every member can send one about any node. */
+export interface CheckHint {
+  readonly check: string;
+  readonly to: string;
+}
+
 export interface GossipMember {
   readonly name: string;
   /** Node id; '' for members that announce none, such as Serf agents. */
@@ -27,6 +33,8 @@ export interface GossipMember {
   readonly state: MemberState;
   /** The error with which its agent exits. Such a member is `failed` at once. Default: none. */
   readonly exitReason?: string | undefined;
+  /** The last one about this member; only in `members()`. Default: none. */
+  readonly checkHint?: CheckHint | undefined;
   readonly incarnation: number;
   /** When the member got this state, in Unix milliseconds. */
   readonly sinceMs: number;

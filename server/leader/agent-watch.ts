@@ -1,7 +1,8 @@
 /**
  * Finds agents that are alive in gossip but whose checks would keep their last status for ever, and adds a check to their node:
  *
- * - `_agent_sync`: the agent does not sync. Port 8300 is blocked, or its certificate or token is rejected.
+ * - `_agent_sync`: the agent does not sync. Port 8300 is blocked, or its certificate or token is rejected. It is added sooner if
+ *   gossip has a status change that the catalog lacks, and the agent does not answer a call.
  * - `_agent_stalled`: its main thread is blocked. Every member can send that gossip event about any node, so the leader calls the agent.
  *
  * The next anti-entropy run of the agent replaces or removes the check, like every check that the agent does not have.
@@ -12,12 +13,14 @@ import type { NodeRow, OwnCheck } from '../../proto/schema/catalog.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
-import type { GossipMember } from '../gossip-view.ts';
+import type { CheckHint, GossipMember } from '../gossip-view.ts';
 import type { LeaderContext } from './context.ts';
 
 const tickMs = 10_000;
 /** For the retries of an agent. */
 const graceMs = 30_000;
+/** Time for a status change to reach the catalog, with a change of the server. */
+const hintMs = 50_000;
 /** Calls that must time out. A single one may do so because this server was paused. */
 const stallCalls = 2;
 const serverTimeoutMs = 1_500;
@@ -26,6 +29,8 @@ export class AgentWatch {
   readonly #leader: LeaderContext;
   /** Time until a node is reported, by name. It is counted in ticks, so that a pause of this server does not count. */
   #remainingMs = new Map<string, number>();
+  /** Status changes that the catalog lacks, by node. `waitedMs` is null once the agent has synced: then the hint was old or false. */
+  readonly #hints = new Map<string, { readonly hint: CheckHint; waitedMs: number | null }>();
   /** Nodes of the catalog whose agent is being called. */
   readonly #verifying = new Set<string>();
 
@@ -37,6 +42,7 @@ export class AgentWatch {
   start(signal: AbortSignal): void {
     const { clock, gossip } = this.#leader;
     this.#remainingMs.clear();
+    this.#hints.clear();
     void every({ clock, signal, intervalMs: tickMs }, () => this.#findUnsynced());
     const unsubscribe = gossip.onStallHint((node) => void this.#verifyStall(node, signal));
     onAbort(signal, unsubscribe);
@@ -45,6 +51,8 @@ export class AgentWatch {
   /** The catalog has accepted changes of this agent, or has the same services and checks. */
   synced(node: string): void {
     this.#remainingMs.delete(node);
+    const missing = this.#hints.get(node);
+    if (missing !== undefined) missing.waitedMs = null;
   }
 
   #findUnsynced(): void {
@@ -58,15 +66,45 @@ export class AgentWatch {
       if (row === undefined) continue;
       const remainingMs = (before.get(row.name) ?? timeoutMs) - tickMs;
       this.#remainingMs.set(row.name, remainingMs);
-      if (remainingMs >= 0) continue;
-      const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
-      // With `critical`, one expired token would remove the services of all agents from DNS.
-      void this.#write(
-        row,
-        builtInRow(builtInChecks.sync, 'warning', output),
-        'does not sync with the servers',
-      );
+      if (remainingMs < 0) void this.#writeUnsynced(row);
+      else if (this.#countMissingChange(member) >= hintMs) void this.#verifyUnsynced(row.name);
     }
+    for (const node of this.#hints.keys()) if (!this.#remainingMs.has(node)) this.#hints.delete(node);
+  }
+
+  /** Called once per tick. Returns the milliseconds for which the catalog has lacked a status change of this member. */
+  #countMissingChange({ name, checkHint: hint }: GossipMember): number {
+    if (hint === undefined) return 0;
+    const known = this.#hints.get(name);
+    if (known !== undefined && known.waitedMs !== null) {
+      known.waitedMs += tickMs;
+      return known.waitedMs;
+    }
+    const isMissing = this.#leader.state().catalog.check(name, hint.check)?.status !== hint.to;
+    if (isMissing && known?.hint !== hint) this.#hints.set(name, { hint, waitedMs: 0 });
+    return 0;
+  }
+
+  async #verifyUnsynced(node: string): Promise<void> {
+    const { gossip, pingAgent } = this.#leader;
+    try {
+      await pingAgent(node);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      const row = this.#aliveRow(gossip.member(node));
+      if (row !== undefined && (this.#hints.get(node)?.waitedMs ?? 0) >= hintMs)
+        await this.#writeUnsynced(row);
+    }
+  }
+
+  #writeUnsynced(row: NodeRow): Promise<void> {
+    const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
+    // With `critical`, one expired token would remove the services of all agents from DNS.
+    return this.#write(
+      row,
+      builtInRow(builtInChecks.sync, 'warning', output),
+      'does not sync with the servers',
+    );
   }
 
   async #verifyStall(node: string, signal: AbortSignal): Promise<void> {

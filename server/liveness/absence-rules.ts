@@ -5,6 +5,7 @@
 import type { NodeProbe, Observation } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { CommandBody } from '../fsm/command.ts';
+import type { ClusterState } from '../fsm/tables/cluster.ts';
 import { isExitRecorded, type NodeExitsState } from '../fsm/tables/node-exits.ts';
 import type { Json } from './commands.ts';
 import { timeOf } from './observation.ts';
@@ -17,6 +18,7 @@ export interface AbsenceFacts {
   readonly isServer: boolean;
   readonly row: NodeRow | undefined;
   readonly exits: NodeExitsState;
+  readonly leaderless: ClusterState['leaderless'];
   /** The row was failed or left when this server became leader. */
   readonly wasAbsent: boolean;
   /** Since this server started, since it became leader, and since the last command of an earlier leader. */
@@ -44,8 +46,13 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
   'this server led at that time': ({ absence, leadingMs }) => absence.fromAgoMs <= leadingMs,
   'this server would have seen it too': ({ absence, isOwn, isServer, runningMs }) =>
     !isOwn && !(isServer && absence.state === 'left') && absence.fromAgoMs <= runningMs - settleMs,
-  'a leader wrote to the log long after it': ({ absence, earlierLeaderAgoMs }) =>
-    absence.fromAgoMs > earlierLeaderAgoMs + reportMs,
+  'a leader wrote to the log long after it, and the log knows of no time without one': (facts) => {
+    const { goneMs } = timesOf(facts);
+    const wasLeaderless = facts.leaderless.some(
+      ([fromMs, untilMs]) => fromMs <= goneMs + recordMs && goneMs <= untilMs,
+    );
+    return !wasLeaderless && facts.absence.fromAgoMs > facts.earlierLeaderAgoMs + reportMs;
+  },
   'another server had a leader at that time': ({ absence, answers }) =>
     answers
       .flatMap(({ leaderPeriods }) => leaderPeriods)
@@ -60,6 +67,7 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
   // A server that was paused has itself as alive all the time.
   'another server saw it alive all the time': ({ absence, answers }) =>
     absence.state === 'failed' &&
+    !hasRestarted(absence, answers) &&
     answers.some(
       ({ server, observation }) =>
         server !== absence.node &&
@@ -74,6 +82,13 @@ export function decideAbsence(facts: AbsenceFacts): CommandBody | null {
   if (untilAgoMs === null || (state !== 'failed' && state !== 'left')) return null;
   if (Object.values(objections).some((applies) => applies(facts))) return null;
   return { kind: 'node.absence', v: 1, node, nodeId, state, ...timesOf(facts), evidence: evidence as Json };
+}
+
+/** The node is a server that has started since. A server that saw it alive was then cut off, and had not noticed yet. */
+function hasRestarted({ node, fromAgoMs }: Observation, answers: readonly NodeProbe[]): boolean {
+  return answers.some(
+    ({ server, observation }) => server === node && observation !== null && observation.fromAgoMs < fromAgoMs,
+  );
 }
 
 function timesOf({ absence, wallMs }: AbsenceFacts) {

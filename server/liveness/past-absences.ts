@@ -48,6 +48,7 @@ export class PastAbsences {
       isServer: state().servers.has(state().catalog.node(absence.observer)?.id ?? ''),
       row: state().catalog.node(absence.node),
       exits: state(),
+      leaderless: state().leaderless,
       wasAbsent: this.#absent.has(absence.node),
       runningMs: clock.nowMs() - startedMs,
       leadingMs: clock.nowMs() - this.#sinceMs,

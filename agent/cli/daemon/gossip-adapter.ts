@@ -4,8 +4,9 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { Endpoint, Random } from '../../../proto/host.ts';
 import type { Observation } from '../../../proto/rpc.ts';
 import { isReachable, type PingResult } from '../../../proto/schema/member-report.ts';
-import type { GossipChange, GossipMember, GossipView } from '../../../server/gossip-view.ts';
+import type { CheckHint, GossipChange, GossipMember, GossipView } from '../../../server/gossip-view.ts';
 import type { Member } from '../../gossip/membership.ts';
+import { checkEventName, decodeCheckEvent } from '../../gossip-events/check-event.ts';
 import { queryMembers } from '../../gossip-events/member-reports.ts';
 import { decodeStallEvent } from '../../gossip-events/stall-event.ts';
 import type { GossipMembership } from '../../gossip-runtime/gossip-client.ts';
@@ -16,6 +17,8 @@ export class DeferredGossipView implements GossipView {
   #membership: GossipMembership | null = null;
   readonly #listeners = new Set<(change: GossipChange) => void>();
   readonly #stallListeners = new Set<(node: string) => void>();
+  /** By the name of a member. */
+  readonly #checkHints = new Map<string, CheckHint>();
 
   constructor(random: Pick<Random, 'unit'>) {
     this.#random = random;
@@ -23,20 +26,25 @@ export class DeferredGossipView implements GossipView {
 
   attach(membership: GossipMembership): void {
     this.#membership = membership;
-    membership.onChange(({ member, evidence }) => {
+    membership.onChange(({ kind, member, evidence }) => {
+      if (kind === 'reaped') this.#checkHints.delete(member.name);
       for (const listener of this.#listeners) listener({ member: seen(member), evidence });
     });
     membership.onSuspect((member) => {
       for (const listener of this.#listeners) listener({ member: seen(member), evidence: null });
     });
     membership.onUserEvent((event) => {
+      const change = event.name === checkEventName ? decodeCheckEvent(event.payload) : undefined;
+      if (change !== undefined && membership.member(change.node) !== undefined)
+        this.#checkHints.set(change.node, { check: change.check, to: change.to });
       const stall = decodeStallEvent(event);
       if (stall?.kind === 'stalled') for (const listener of this.#stallListeners) listener(stall.node);
     });
   }
 
   members(): readonly GossipMember[] {
-    return this.#membership?.members().map(seen) ?? [];
+    const members = this.#membership?.members() ?? [];
+    return members.map((member) => ({ ...seen(member), checkHint: this.#checkHints.get(member.name) }));
   }
 
   member(name: string): GossipMember | undefined {

@@ -9,19 +9,28 @@ import { count, defineTable } from '../table.ts';
 export interface ClusterState {
   /** Newest term with a `leader.elected` event. */
   electedTerm: number;
+  /** The last long times without a leader, oldest first, in Unix milliseconds. Absences of nodes in them may be reported late. */
+  leaderless: ReadonlyArray<readonly [fromMs: number, untilMs: number]>;
   /** Servers that an operator removed; autopilot does not add them again. Oldest first. */
   readonly bannedServers: Set<ServerId>;
 }
 
 export const clusterTable = defineTable({
   name: 'cluster',
-  empty: (): ClusterState => ({ electedTerm: 0, bannedServers: new Set() }),
+  empty: (): ClusterState => ({ electedTerm: 0, leaderless: [], bannedServers: new Set() }),
   records: {
     electedTerm: {
       schema: count,
       save: ({ electedTerm }) => (electedTerm === 0 ? [] : [electedTerm]),
       load(state, term) {
         state.electedTerm = term;
+      },
+    },
+    leaderless: {
+      schema: z.tuple([z.number(), z.number()]).readonly(),
+      save: ({ leaderless }) => leaderless,
+      load(state, period) {
+        state.leaderless = [...state.leaderless, period];
       },
     },
     banned: {
@@ -46,6 +55,10 @@ export interface LeaderElected {
   readonly leaderlessSinceMs?: number;
 }
 
+/** An ordinary election is shorter. */
+const leaderlessMsMin = 5_000;
+const leaderlessMax = 16;
+
 /** Emits one event per term, also when the leader proposes the command twice. */
 function applyLeaderElected(change: Change<ClusterState>, body: LeaderElected): ApplyResult {
   if (body.term <= change.state.electedTerm) return unchanged;
@@ -63,6 +76,10 @@ function applyLeaderElected(change: Change<ClusterState>, body: LeaderElected): 
       ...(since !== undefined && { LeaderlessSince: new Date(since).toISOString() }),
     },
   });
+  const { state } = change;
+  const { timeMs } = state.events;
+  if (since !== undefined && timeMs - since >= leaderlessMsMin)
+    state.leaderless = [...state.leaderless, [since, timeMs] as const].slice(-leaderlessMax);
   return {};
 }
 

@@ -135,3 +135,23 @@ test('what an observer saw while it was absent itself is not written', async () 
   await new PastAbsences(context).receive([absenceOf(40_000, 1_000)], true);
   expect(harness.newEvents()).toEqual([]);
 });
+
+test('an absence in a long time without a leader is written, although the first leader after it led only for a moment', async () => {
+  harness.timeMs = clock.wallMs();
+  const leaderlessSinceMs = clock.wallMs() - 200_000;
+  harness.commit({ kind: 'leader.elected', v: 1, node: 's2', nodeId: 'id-s2', term: 2, leaderlessSinceMs });
+  harness.newEvents();
+  await new PastAbsences(context).receive([absenceOf(300_000, 250_000), absenceOf(150_000, 1_000)], true);
+  expect(harness.newEvents()).toEqual(['node.failed alive>failed', 'node.recovered failed>alive']);
+});
+
+test('the absence of a server that has restarted is written, although another server did not notice it', async () => {
+  const probe: typeof context.probe = async (server) => ({
+    server: server === 's3' ? 'web' : server,
+    result: null,
+    leaderPeriods: [],
+    observation: observed('web', { state: 'alive', fromAgoMs: server === 's2' ? 90_000 : 2_000 }),
+  });
+  await new PastAbsences({ ...context, probe }).receive([absenceOf(40_000, 1_000)], true);
+  expect(harness.newEvents()).toEqual(['node.failed alive>failed', 'node.recovered failed>alive']);
+});

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { checkEventName } from '../../../agent/gossip-events/check-event.ts';
 import { WholeSystem } from './cluster.ts';
 import { notConverged } from './convergence.ts';
 
@@ -24,4 +25,20 @@ test('a host whose gossip works but whose RPC port is blocked has a warning unti
   expect(events().slice(1)).toEqual([['check.removed', 'a1', '']]);
   expect(await notConverged(system)).toBe('');
   expect(system.violations.list).toEqual([]);
+});
+
+test('a failed check that cannot be sent is a warning within two minutes, and a false gossip event about one is none', async () => {
+  const system = await WholeSystem.create({ seed: 'unsent', servers: 3, agents: 2 });
+  system.start();
+  await system.clock.settleFor(10_000);
+  const blocked = system.clients[0]!;
+  system.split([blocked], { traffic: ['rpc'] });
+  blocked.programs[0]!.isUp = false;
+  const forged = { Node: 'a2', Check: 'shop', From: 'passing', To: 'critical', Cause: 'check', At: 0 };
+  const payload = Buffer.from(JSON.stringify(forged));
+  void blocked.api!.membership.fireEvent({ name: checkEventName, payload, coalesce: false });
+  await system.clock.settleFor(130_000);
+  expect(system.violations.list).toEqual([]);
+  const warnings = system.referenceLog.events.filter(({ Check }) => Check === '_agent_sync');
+  expect(warnings.map(({ Node }) => Node)).toEqual(['a1']);
 });

@@ -24,7 +24,14 @@ function filled(): FsmHarness {
   harness.failed('web-1');
   for (const body of operatorSettings) harness.commit(body);
   harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 1 }, { client: 'c', key: 'k' });
-  harness.commit({ kind: 'leader.elected', v: 1, node: 's1', nodeId: 'id-s1', term: 1 });
+  harness.commit({
+    kind: 'leader.elected',
+    v: 1,
+    node: 's1',
+    nodeId: 'id-s1',
+    term: 1,
+    leaderlessSinceMs: 1,
+  });
   harness.commit({ kind: 'server.ban', v: 1, id: 'id-s2', banned: true });
   harness.commit({
     kind: 'outage.begin',
@@ -117,6 +124,7 @@ test('a restore brings back the rows of every table that is restored, and raises
   expect(omitted).toEqual([
     'index',
     'electedTerm',
+    'leaderless',
     'banned',
     'outage',
     'serverWarning',
