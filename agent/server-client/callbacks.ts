@@ -5,6 +5,7 @@ import type { RpcCalls, RpcPeer } from '../../proto/rpc.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/remote-work.ts';
 import type { NodeIdCheck } from './node-id-check.ts';
+import type { Uptime } from './uptime.ts';
 
 /** Limit for all outputs in a response. For the checks that are left out, the server uses the output in the catalog. */
 const outputBytesMax = 1_048_576;
@@ -13,7 +14,7 @@ export function makeAgentRpcHandlers(
   node: string,
   local: Pick<LocalServices, 'checks' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
   nodeId: Pick<NodeIdCheck, 'answer'>,
-  token: () => string | undefined,
+  { token, uptime }: { token(): string | undefined; readonly uptime: Pick<Uptime, 'runningMs'> },
 ): Handlers {
   return {
     calls: {
@@ -24,6 +25,10 @@ export function makeAgentRpcHandlers(
       'agent.values': async (params, peer) => {
         checkRequest(node, params.node, peer);
         return { values: local.values.of(params.check) };
+      },
+      'agent.uptime': async (params, peer) => {
+        checkRequest(node, params.node, peer);
+        return { runningMs: uptime.runningMs() };
       },
       'agent.run': async (params, peer) => {
         checkRequest(node, params.node, peer);

@@ -1,7 +1,8 @@
 /**
  * Tells the leader what this agent observes about other nodes, since the leader's own gossip may miss it. A failure is reported by
  * every server and by the agent that declared it, a leave by every server. They report it again when the node has returned, because
- * an absence without a leader is missing in the event log. Reports are kept until a leader has accepted them.
+ * an absence without a leader is missing in the event log. So do a few other agents, because those may have ended by then.
+ * Reports are kept until a leader has accepted them.
  */
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
@@ -14,6 +15,8 @@ export interface ObservationReporterOptions {
   /** Name of this agent. */
   readonly node: string;
   readonly isServer: boolean;
+  /** Whether this client agent remembers an absence that it has not declared. Asked for each one. Default: false. */
+  isWitness?(): boolean;
 }
 
 interface Seen extends Omit<Observation, 'fromAgoMs' | 'untilAgoMs'> {
@@ -52,15 +55,21 @@ export class ObservationReporter {
     this.#absent.delete(member.name);
     if (absence !== undefined) this.#unsent.delete(absence);
     if (kind === 'failed' || kind === 'left') {
-      if (evidence === null && !this.#options.isServer) return;
+      const reportsNow = evidence !== null || this.#options.isServer;
+      if (!reportsNow && !this.#options.isWitness?.()) return;
       const seen = { ...this.#seen(member, kind), evidence };
       this.#absent.set(member.name, seen);
       dropOldest(this.#absent);
-      this.#queue(seen, 0);
+      if (reportsNow) this.#queue(seen, 0);
     } else if (kind !== 'reaped' && absence?.nodeId === (member.tags.id ?? '')) {
       const untilMs = this.#options.clock.nowMs();
       if (untilMs - absence.fromMs >= absenceMsMin) this.#queue({ ...absence, untilMs }, this.#retryMs);
     }
+  }
+
+  /** This agent leaves. Gossip says so by UDP only, and where that is blocked the stop would look like a failure. */
+  reportLeave(self: Member): void {
+    this.#queue(this.#seen(self, 'left'), 0);
   }
 
   /** A direct ping failed. Gossip repeats it, so this report is not kept. */

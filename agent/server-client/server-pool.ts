@@ -2,6 +2,7 @@
  * The connection of a client agent to the servers. It uses one server until that one fails or leaves, or `server-change.ts` finds a
  * better one. The servers are known from gossip; until gossip knows one, the last known servers from disk are tried.
  */
+import { setMaxListeners } from 'node:events';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Endpoint, Random, Timer } from '../../proto/host.ts';
 import type {
@@ -85,6 +86,8 @@ export class ServerPool implements Rpc {
   #lostId = '';
 
   constructor(ports: ServerPoolPorts) {
+    // Each call that waits for a server listens to it.
+    setMaxListeners(0, this.#abort.signal);
     this.#ports = ports;
     this.#disconnectedSinceMs = ports.clock.wallMs();
     const isOther = ({ name }: KnownServer) => name !== this.#current?.server.name;

@@ -13,8 +13,10 @@ import type { GossipKeys } from '../gossip-runtime/thread-messages.ts';
 import { makeAgentRpcHandlers } from '../server-client/callbacks.ts';
 import type { EmbeddedServer, ListeningServer } from '../server-client/embedded-server.ts';
 import { knownServers, otherDatacenterReason, SavedServers } from '../server-client/known-servers.ts';
+import type { ObservationReporter } from '../server-client/observation-reporter.ts';
 import { OwnNodeId } from '../server-client/own-node-id.ts';
 import type { KnownServer } from '../server-client/server-pool.ts';
+import { Uptime } from '../server-client/uptime.ts';
 import { NameTakenError } from '../startup-errors.ts';
 import { announceFailure } from './announce-failure.ts';
 import type { AgentContext, AgentHost, AgentOptions } from './context.ts';
@@ -74,7 +76,9 @@ export async function startCluster(
     },
     onNameConflict: (node) => messages.receive({ kind: 'name-conflict', other: node }),
   });
-  const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, token);
+  const uptime = new Uptime(clock);
+  running.onStop(() => uptime.stop());
+  const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, { token, uptime });
   const retryJoin = new RetryJoin({ clock, logger, config });
 
   const listening = await context.startServer?.({
@@ -136,17 +140,17 @@ export function startRetryJoin(
 }
 
 /** Returns a function that tells the other members, at most once, that this agent leaves. */
-export function gossipLeave({
-  gossip,
-  nodeId,
-  retryJoin,
-}: ClusterParts): (forGood: boolean) => Promise<void> {
+export function gossipLeave(
+  { gossip, nodeId, retryJoin }: ClusterParts,
+  reporter: ObservationReporter,
+): (forGood: boolean) => Promise<void> {
   let hasLeft = false;
   return async (forGood) => {
     // If another agent has the same node id, members would apply the leave message of this agent to the other one.
     if (hasLeft || nodeId.check.isInUse) return;
     hasLeft = true;
     retryJoin.stop();
+    reporter.reportLeave(gossip.self());
     await gossip.leave({ forGood });
   };
 }

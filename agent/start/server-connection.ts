@@ -19,7 +19,11 @@ export interface ServerConnection {
   /** Null while access control is off. */
   readonly acl: AccessControl | null;
   readonly sync: AntiEntropy;
+  readonly reporter: ObservationReporter;
 }
+
+/** Average number of client agents that remember an absence for the case that no server does. */
+const witnesses = 12;
 
 export function connectToServers(context: AgentContext, parts: LocalParts & ClusterParts): ServerConnection {
   const { config, host, folder, identity, logger, running, onBug } = context;
@@ -47,7 +51,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
         });
   if (pool !== null) running.onStop(() => pool.stop());
   const rpc = server?.rpc ?? pool!;
-  reportOtherNodes(context, gossip, rpc, server);
+  const reporter = reportOtherNodes(context, gossip, rpc, server);
   const sync = new AntiEntropy({
     clock,
     random,
@@ -77,21 +81,28 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
           isServer: server !== null,
           tokens: () => agentTokens.current(),
         });
-  return { rpc, acl, pool, sync };
+  return { rpc, acl, pool, sync, reporter };
 }
 
 /** Reports failures, which this agent learns from gossip, to the servers. */
 function reportOtherNodes(
-  { host: { clock }, identity, running }: AgentContext,
+  { host: { clock, random }, identity, running }: AgentContext,
   gossip: GossipMembership,
   rpc: Rpc,
   server: EmbeddedServer | null,
-): void {
-  const reporter = new ObservationReporter({ clock, rpc, node: identity.node, isServer: server !== null });
+): ObservationReporter {
+  const reporter = new ObservationReporter({
+    clock,
+    rpc,
+    node: identity.node,
+    isServer: server !== null,
+    isWitness: () => random.unit() * gossip.members().length < witnesses,
+  });
   gossip.onChange((change) => reporter.receive(change));
   gossip.onMessage((message) => {
     const member = message.kind === 'unreachable' ? gossip.member(message.name) : undefined;
     if (member !== undefined) reporter.receiveUnreachable(member);
   });
   running.onStop(() => reporter.stop());
+  return reporter;
 }

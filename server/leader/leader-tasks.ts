@@ -106,6 +106,7 @@ export class LeaderTasks {
       startedMs: options.clock.nowMs(),
       hasAccessControl: Boolean(limits.acl),
       limits: limits.liveness ?? {},
+      uptime: (node) => options.localRpc.call('agent.uptime', { node }),
       voters: () => leader.membership().voters,
       probe: (server, params, timeoutMs) =>
         (server === options.id ? options.localRpc : options.rpc(server)).call('liveness.probe', params, {

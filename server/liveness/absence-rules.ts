@@ -1,6 +1,6 @@
 /**
  * Decides about a node that failed or left and has returned. It is too late for a probe, so the absence is written only for time in
- * which no leader could record it, and only if no server contradicts it.
+ * which no leader could record it, and only if neither its agent nor a server contradicts it.
  */
 import type { NodeProbe, Observation } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
@@ -14,8 +14,8 @@ export interface AbsenceFacts {
   readonly absence: Observation;
   /** The observer is the agent of the leader. */
   readonly isOwn: boolean;
-  /** The observer is a server. A leave is announced only for a moment, so the leader may have missed it. */
-  readonly isServer: boolean;
+  /** The observer is a server, or the node is the leader. The leader may have missed that, for example during a pause. */
+  readonly mayBeMissed: boolean;
   readonly row: NodeRow | undefined;
   readonly exits: NodeExitsState;
   readonly leaderless: ClusterState['leaderless'];
@@ -27,6 +27,8 @@ export interface AbsenceFacts {
   readonly earlierLeaderAgoMs: number;
   /** What the servers know; empty before they were asked. */
   readonly answers: readonly NodeProbe[];
+  /** Since the start or the last pause of the agent of the node; null if it was not asked or did not answer. */
+  readonly uptimeMs: number | null;
   readonly wallMs: number;
 }
 
@@ -34,6 +36,8 @@ export interface AbsenceFacts {
 const settleMs = 10_000;
 /** Time for a leader to verify and write a failure, and for a follower to notice that it has no leader. */
 const recordMs = 5_000;
+/** Time for an agent that has returned to refute a suspicion, which may end meanwhile. */
+const refuteMs = 2_000;
 /** Time for an earlier leader to accept reports. Short-lived leaders may not have received them. */
 const reportMs = 60_000;
 
@@ -43,9 +47,11 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
     row?.id !== absence.nodeId || row.state !== 'alive',
   'the log has it': (facts) =>
     facts.wasAbsent || isExitRecorded(facts.exits, facts.absence.node, timesOf(facts)),
+  'the agent ran all the time, so the observer was cut off from it': ({ absence, uptimeMs }) =>
+    uptimeMs !== null && uptimeMs > absence.fromAgoMs + refuteMs,
   'this server led at that time': ({ absence, leadingMs }) => absence.fromAgoMs <= leadingMs,
-  'this server would have seen it too': ({ absence, isOwn, isServer, runningMs }) =>
-    !isOwn && !(isServer && absence.state === 'left') && absence.fromAgoMs <= runningMs - settleMs,
+  'this server would have seen it too': ({ absence, isOwn, mayBeMissed, runningMs }) =>
+    !isOwn && !mayBeMissed && absence.fromAgoMs <= runningMs - settleMs,
   'a leader wrote to the log long after it, and the log knows of no time without one': (facts) => {
     const { goneMs } = timesOf(facts);
     const wasLeaderless = facts.leaderless.some(
@@ -64,10 +70,10 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
     const { goneMs } = timesOf(facts);
     return isExitRecorded(facts.exits, facts.absence.observer, { goneMs, returnedMs: goneMs });
   },
-  // A server that was paused has itself as alive all the time.
-  'another server saw it alive all the time': ({ absence, answers }) =>
+  // A server that was paused has itself as alive all the time. If the agent confirms the absence, the server was cut off.
+  'another server saw it alive all the time': ({ absence, answers, uptimeMs }) =>
     absence.state === 'failed' &&
-    !hasRestarted(absence, answers) &&
+    (uptimeMs === null || uptimeMs < (absence.untilAgoMs ?? 0)) &&
     answers.some(
       ({ server, observation }) =>
         server !== absence.node &&
@@ -82,13 +88,6 @@ export function decideAbsence(facts: AbsenceFacts): CommandBody | null {
   if (untilAgoMs === null || (state !== 'failed' && state !== 'left')) return null;
   if (Object.values(objections).some((applies) => applies(facts))) return null;
   return { kind: 'node.absence', v: 1, node, nodeId, state, ...timesOf(facts), evidence: evidence as Json };
-}
-
-/** The node is a server that has started since. A server that saw it alive was then cut off, and had not noticed yet. */
-function hasRestarted({ node, fromAgoMs }: Observation, answers: readonly NodeProbe[]): boolean {
-  return answers.some(
-    ({ server, observation }) => server === node && observation !== null && observation.fromAgoMs < fromAgoMs,
-  );
 }
 
 function timesOf({ absence, wallMs }: AbsenceFacts) {

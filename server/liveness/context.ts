@@ -22,6 +22,8 @@ export interface LivenessContext
   /** Every member can announce any name, id and address. With access control, only the agent changes those of a node. */
   readonly hasAccessControl: boolean;
   readonly limits: Partial<LivenessLimits>;
+  /** Calls `agent.uptime`. Rejects with an `ExpectedError` when no server gets an answer from the agent. */
+  uptime(node: string): Promise<{ readonly runningMs: number }>;
   voters(): readonly ServerId[];
   /** Calls `liveness.probe`, also on this server. */
   probe(

@@ -1,9 +1,12 @@
 /** Collects the facts for `absence-rules.ts`, and writes the absences that it accepts. */
-import { ExpectedError } from '../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Observation } from '../../proto/rpc.ts';
 import { type AbsenceFacts, decideAbsence } from './absence-rules.ts';
 import type { LivenessContext } from './context.ts';
 import { askServers } from './verify.ts';
+
+/** Time for an agent to connect to a server after its return, or after an election. */
+const connectMs = 60_000;
 
 export class PastAbsences {
   readonly #context: LivenessContext;
@@ -22,30 +25,52 @@ export class PastAbsences {
     this.#absent = new Set(catalog.nodes().flatMap(({ name, state }) => (state === 'alive' ? [] : [name])));
   }
 
-  /** Resolves when all new absences are in the log. Rejects when too few servers answer, or this one is no longer the leader. */
+  /** Resolves when all new absences are in the log. Rejects when the agent or too many servers do not answer, or this one is no longer the leader. */
   async receive(observations: readonly Observation[], isOwn: boolean): Promise<void> {
     const verified = observations
       .toSorted((a, b) => b.fromAgoMs - a.fromAgoMs)
       .map((absence) => this.#facts(absence, isOwn))
       .filter((facts) => decideAbsence(facts) !== null)
-      .map(async (facts) => {
-        const { answers, isEnough } = await askServers(this.#context, facts.row!, { ping: false });
-        if (!isEnough) throw new ExpectedError('BUSY', 'too few servers answer to verify an absence');
-        return { ...facts, answers };
-      });
-    for (const facts of await Promise.all(verified)) {
-      const command = decideAbsence(facts);
+      .map((facts) => this.#verify(facts));
+    const results = await Promise.all(verified);
+    for (const facts of results) {
+      const command = facts && decideAbsence(facts);
       if (command !== null) await this.#context.propose(command);
+    }
+    if (results.includes(null)) throw new ExpectedError('BUSY', 'an absence cannot be verified yet');
+  }
+
+  /** Null if it has to be tried again. */
+  async #verify(facts: AbsenceFacts): Promise<AbsenceFacts | null> {
+    const { node, state, untilAgoMs } = facts.absence;
+    // A leave is the agent's own message, and agents of Consul and Serf cannot be asked.
+    const asksAgent = state === 'failed' && this.#context.gossip.member(node)?.isRollcall !== false;
+    const [{ answers, isEnough }, uptimeMs] = await Promise.all([
+      askServers(this.#context, facts.row!, { ping: false }),
+      asksAgent ? this.#uptimeMs(node) : null,
+    ]);
+    const awaitsAgent =
+      asksAgent && uptimeMs === null && Math.min(untilAgoMs ?? 0, facts.leadingMs) < connectMs;
+    return isEnough && !awaitsAgent ? { ...facts, answers, uptimeMs } : null;
+  }
+
+  async #uptimeMs(node: string): Promise<number | null> {
+    try {
+      return (await this.#context.uptime(node)).runningMs;
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      return null;
     }
   }
 
   #facts(absence: Observation, isOwn: boolean): AbsenceFacts {
-    const { clock, startedMs, state } = this.#context;
+    const { name, clock, startedMs, state } = this.#context;
     const wallMs = clock.wallMs();
     return {
       absence,
       isOwn,
-      isServer: state().servers.has(state().catalog.node(absence.observer)?.id ?? ''),
+      mayBeMissed:
+        absence.node === name || state().servers.has(state().catalog.node(absence.observer)?.id ?? ''),
       row: state().catalog.node(absence.node),
       exits: state(),
       leaderless: state().leaderless,
@@ -54,6 +79,7 @@ export class PastAbsences {
       leadingMs: clock.nowMs() - this.#sinceMs,
       earlierLeaderAgoMs: wallMs - this.#earlierLeaderMs,
       answers: [],
+      uptimeMs: null,
       wallMs,
     };
   }

@@ -10,7 +10,7 @@ import { defineMethods, type MethodRequest } from '../method.ts';
 import { requireChecksRead } from './check-access.ts';
 import { consensusOf } from './context.ts';
 
-type AgentMethod = 'agent.output' | 'agent.values' | 'agent.run' | 'agent.maintenance';
+type AgentMethod = 'agent.output' | 'agent.values' | 'agent.uptime' | 'agent.run' | 'agent.maintenance';
 
 /** A running agent answers from memory; waiting longer would not help. */
 const agentTimeoutMs = 1_500;
@@ -33,6 +33,12 @@ export const agentMethods = defineMethods(agentRpc, {
     runsOn: 'any',
     idempotency: 'read',
     handle: (params, request) => askAgent('agent.values', params, request),
+  },
+  'agent.uptime': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (params, request) => askAgent('agent.uptime', params, request),
   },
   'agent.run': {
     access: requireOperator,

@@ -10,7 +10,10 @@ const neverAsked = { answer: () => ({ holder: null }) };
 function ask(checks: Array<Partial<LocalCheck>>, ids: string[], node = 'web-1', peer: object = server) {
   const { local } = localHost();
   local.checks = () => checks as LocalCheck[];
-  const callbacks = makeAgentRpcHandlers('web-1', local, neverAsked, () => undefined);
+  const callbacks = makeAgentRpcHandlers('web-1', local, neverAsked, {
+    token: () => undefined,
+    uptime: { runningMs: () => 0 },
+  });
   return callbacks.calls!['agent.output']!({ node, checks: ids }, peer as typeof server);
 }
 

@@ -34,6 +34,7 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
     elapsedMs: () => clock.nowMs(),
     state: () => harness.fsm.state,
     propose: async (body) => void harness.commit(body),
+    uptime: async () => ({ runningMs: 0 }),
     voters: () => ['s1', 's2', 's3'],
     probe: async (server, { node, nodeId }) => {
       const result = gossip.member(node)?.id === nodeId ? await gossip.ping(node) : 'timeout';

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
+import { ExpectedError } from '../../../proto/errors.ts';
 import type { Observation } from '../../../proto/rpc.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { PastAbsences } from '../../../server/liveness/past-absences.ts';
@@ -145,13 +146,28 @@ test('an absence in a long time without a leader is written, although the first 
   expect(harness.newEvents()).toEqual(['node.failed alive>failed', 'node.recovered failed>alive']);
 });
 
-test('the absence of a server that has restarted is written, although another server did not notice it', async () => {
-  const probe: typeof context.probe = async (server) => ({
-    server: server === 's3' ? 'web' : server,
-    result: null,
-    leaderPeriods: [],
-    observation: observed('web', { state: 'alive', fromAgoMs: server === 's2' ? 90_000 : 2_000 }),
+test('an absence that the agent confirms is written, although another server did not notice it', async () => {
+  const probe: typeof context.probe = async (...args) => ({
+    ...(await context.probe(...args)),
+    observation: observed('web', { state: 'alive', fromAgoMs: 90_000 }),
   });
-  await new PastAbsences({ ...context, probe }).receive([absenceOf(40_000, 1_000)], true);
+  const uptime = async () => ({ runningMs: 2_000 });
+  await new PastAbsences({ ...context, probe, uptime }).receive([absenceOf(40_000, 1_000)], true);
   expect(harness.newEvents()).toEqual(['node.failed alive>failed', 'node.recovered failed>alive']);
+});
+
+test('a past failure waits for the answer of the agent, and is not written if that ran all the time', async () => {
+  const receive = (uptime: typeof context.uptime) =>
+    new PastAbsences({ ...context, uptime }).receive([absenceOf(40_000, 1_000)], true);
+  await expect(receive(() => Promise.reject(new ExpectedError('NOT_FOUND')))).rejects.toMatchObject({
+    code: 'BUSY',
+  });
+  await receive(async () => ({ runningMs: 50_000 }));
+  expect(harness.newEvents()).toEqual([]);
+});
+
+test('a failure that was declared just after the agent had started again is written', async () => {
+  const uptime = async () => ({ runningMs: 3_300 });
+  await new PastAbsences({ ...context, uptime }).receive([absenceOf(3_000, 2_500)], true);
+  expect(harness.newEvents()).toHaveLength(2);
 });

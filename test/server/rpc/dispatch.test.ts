@@ -72,6 +72,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'agent.output': [ownNode, { node, checks: ['serfHealth'] }],
   'agent.run': [managers, { node, check: 'x' }],
   'agent.token': [servers, {}],
+  'agent.uptime': [servers, { node }],
   'agent.values': [ownNode, { node, check: 'serfHealth' }],
   'autopilot.config': [readers, {}],
   'autopilot.configure': [operators, { config, ifIndex: null }],

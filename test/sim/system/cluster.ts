@@ -172,9 +172,10 @@ export class WholeSystem {
       source: () => {
         const ready = this.hosts.filter(({ up, api }) => up && api !== null);
         if (ready.length === 0) return null;
-        const { host, api } = random.pick(ready);
+        const { host, api, apiEnd } = random.pick(ready);
         const abort = new AbortController();
         host.onEnd(() => abort.abort());
+        apiEnd.addEventListener('abort', () => abort.abort());
         return { rpc: api!.rpc, signal: abort.signal };
       },
       position: () => subscriber.at,

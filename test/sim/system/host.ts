@@ -2,6 +2,7 @@
  * One host in the simulation of the whole system: the real agent, and on servers the real server, with simulated time, network, disk
  * and programs to check.
  */
+import { setMaxListeners } from 'node:events';
 import { type Agent, startAgent } from '../../../agent/agent.ts';
 import { startServer } from '../../../agent/cli/daemon/start-server.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
@@ -62,6 +63,7 @@ export class SystemHost {
   #agent: Agent | null = null;
   #api: HttpContext | null = null;
   #stopping = false;
+  #apiEnd = new AbortController();
 
   constructor(ports: SystemHostPorts) {
     this.#ports = ports;
@@ -89,6 +91,11 @@ export class SystemHost {
   /** Null until the agent is ready. */
   get api(): HttpContext | null {
     return this.host.up ? this.#api : null;
+  }
+
+  /** Aborts when the agent of `api` ends by itself, for example to take a new node id. */
+  get apiEnd(): AbortSignal {
+    return this.#apiEnd.signal;
   }
 
   get isLeader(): boolean {
@@ -198,6 +205,8 @@ export class SystemHost {
     });
     const onApi = (api: HttpContext) => {
       this.#api = api;
+      this.#apiEnd = new AbortController();
+      setMaxListeners(0, this.apiEnd);
     };
     const isListening = ({ port }: Endpoint) => this.#isListening(port);
     try {
@@ -221,6 +230,7 @@ export class SystemHost {
       if (!isExpected(failure, 'NODE_ID_IN_USE')) this.#fail();
       this.#api = null;
       this.#agent = null;
+      this.#apiEnd.abort();
       await agent.stop(failure);
       return failure;
     } catch (error) {

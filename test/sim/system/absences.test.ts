@@ -1,0 +1,40 @@
+/** Causes of seeds that failed, as scenarios. */
+import { expect, test } from 'vitest';
+import { WholeSystem } from './cluster.ts';
+
+async function start() {
+  const system = await WholeSystem.create({ seed: 'absences', servers: 3, agents: 4 });
+  system.start();
+  await system.clock.settleFor(15_000);
+  const exitsOfClients = () =>
+    system.referenceLog.events
+      .filter(({ Kind, Node }) => Node.startsWith('a') && (Kind === 'node.failed' || Kind === 'node.left'))
+      .map(({ Node, To }) => `${Node} ${To}`)
+      .sort();
+  return { system, clock: system.clock, exitsOfClients };
+}
+
+test('a clean stop is no failure while UDP is blocked', async () => {
+  const { system, clock, exitsOfClients } = await start();
+  system.network.firewall.add({ traffic: ['gossip-udp'] });
+  system.clients[0]!.stop();
+  await clock.settleFor(40_000);
+  expect(exitsOfClients()).toEqual(['a1 left']);
+});
+
+test('after all servers were down, the log gets a stop and a pause, and no host that was only cut off from its observer', async () => {
+  const { system, clock, exitsOfClients } = await start();
+  const [stopped, paused, isolated] = system.clients;
+  for (const server of system.servers) server.end('kill');
+  await clock.settleFor(20_000);
+  stopped!.stop();
+  await clock.settleFor(5_000);
+  paused!.pause();
+  const repair = system.split([isolated!]);
+  await clock.settleFor(60_000);
+  repair();
+  paused!.resume();
+  for (const host of [stopped!, ...system.servers]) host.start();
+  await clock.settleFor(60_000);
+  expect(exitsOfClients()).toEqual(['a1 left', 'a2 failed']);
+});
