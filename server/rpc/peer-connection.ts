@@ -29,9 +29,12 @@ const answerMsMax = 1_000;
 /** Time for pending calls on a connection that was replaced. */
 const drainMs = 2_000;
 
+export type OnDialed = (connection: RpcConnection) => void;
+
 export class PeerConnection {
   readonly #id: ServerId;
   readonly #host: RpcHost;
+  readonly #onDialed: OnDialed;
   #address: Endpoint | undefined;
   #connection: RpcConnection | undefined;
   #dialing: Promise<RpcConnection> | undefined;
@@ -44,7 +47,9 @@ export class PeerConnection {
   #lastError = '';
   readonly #abort = new AbortController();
 
-  constructor(id: ServerId, host: RpcHost) {
+  /** `onDialed` gets each connection that this side has opened. */
+  constructor(id: ServerId, host: RpcHost, onDialed: OnDialed = () => {}) {
+    this.#onDialed = onDialed;
     this.#id = id;
     this.#host = host;
   }
@@ -165,6 +170,7 @@ export class PeerConnection {
     this.#dialing.then(
       (connection) => {
         this.#dialing = undefined;
+        this.#onDialed(connection);
         this.use(connection);
       },
       (error: unknown) => {

@@ -5,18 +5,20 @@ import type { RaftMessage, ServerId } from '../../proto/raft.ts';
 import type { RpcHost } from '../../proto/rpc/client.ts';
 import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import type { Rpc } from '../../proto/rpc.ts';
-import { PeerConnection, rpcVia } from './peer-connection.ts';
+import { type OnDialed, PeerConnection, rpcVia } from './peer-connection.ts';
 
 /** Limits the memory that callers with invented server ids can use. */
 const peersMax = 256;
 
 export class PeerConnections {
   readonly #host: RpcHost;
+  readonly #onDialed: OnDialed | undefined;
   readonly #peers = new Map<ServerId, PeerConnection>();
   #dropped = 0;
   #stopped = false;
 
-  constructor(host: RpcHost) {
+  constructor(host: RpcHost, onDialed?: OnDialed) {
+    this.#onDialed = onDialed;
     this.#host = host;
   }
 
@@ -86,7 +88,7 @@ export class PeerConnections {
     if (this.#stopped) return undefined;
     let peer = this.#peers.get(id);
     if (peer === undefined && this.#peers.size < peersMax) {
-      peer = new PeerConnection(id, this.#host);
+      peer = new PeerConnection(id, this.#host, this.#onDialed);
       this.#peers.set(id, peer);
     }
     return peer;

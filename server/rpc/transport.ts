@@ -50,11 +50,13 @@ export class RpcTransport implements ServerTransport {
     });
     this.#identity = () => host.identity();
     this.#localAgent = localAgentRpc(options.agentHandlers, host);
-    this.peerConnections = new PeerConnections(rpcHost);
+    const reportClose = (connection: RpcConnection) =>
+      void connection.closed.then(() => host.onClosed(connection.peer));
+    this.peerConnections = new PeerConnections(rpcHost, reportClose);
     this.#listener = new RpcListener(rpcHost, {
       at: options.bind,
       onConnection: (connection) => {
-        void connection.closed.then(() => host.onClosed(connection.peer));
+        reportClose(connection);
         if (connection.peer.kind === 'server') this.peerConnections.use(connection);
         else this.#addAgent(connection);
       },

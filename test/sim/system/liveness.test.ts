@@ -71,3 +71,15 @@ test('with UDP blocked everywhere, only a dead host fails, and before the longes
   expect(await eventsAfter(20_000)).toEqual(['node.failed a1']);
   expect(await eventsAfter(30_000)).toEqual(['node.failed a1']);
 });
+
+test('each killed server is found by its closed connections, whichever side has dialed them', async () => {
+  const { system, eventsAfter } = await start();
+  for (const server of system.servers) {
+    if (server.isLeader) system.transferLeadership(system.servers.find((other) => other !== server)!);
+    await eventsAfter(2_000);
+    server.end('kill');
+    expect(await eventsAfter(1_100)).toContain(`node.failed ${server.name}`);
+    server.start();
+    await eventsAfter(15_000);
+  }
+});
