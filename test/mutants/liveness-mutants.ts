@@ -24,7 +24,7 @@ export const livenessMutants: readonly Mutant[] = [
     test: 'test/server/liveness/liveness.test.ts',
     file: 'server/liveness/rules.ts',
     from: " && outcomeOf(facts) === 'reached'",
-    to: '',
+    to: " && (facts.member?.state === 'alive' || outcomeOf(facts) === 'reached')",
   },
   {
     name: 'failure-after-wrong-gossip-lost',
