@@ -15,7 +15,7 @@ type JoinConfig = Pick<AgentConfig, 'startJoin' | 'retryJoin' | 'retryIntervalMs
 
 export interface RetryJoinGossip {
   join(addresses: readonly string[]): Promise<JoinResult>;
-  /** Whether gossip knows another server, or this server has a leader: then nothing is retried. */
+  /** Whether gossip knows another server, or this is the only server and the leader: then nothing is retried. */
   hasServer(): boolean;
   /** Why the members that were joined are not its servers, if there is a reason; otherwise ''. */
   noServerReason?(): string;

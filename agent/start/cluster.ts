@@ -134,7 +134,9 @@ export function startRetryJoin(
   retryJoin.start({
     join: (addresses) => gossip.join(addresses),
     hasServer: () =>
-      server?.hasLeader() === true || knownServers(gossip, datacenter).some(({ name }) => name !== nodeName),
+      // Raft may find its peers without gossip, so a leader is enough only for a single server.
+      (server?.hasLeader() === true && server.raftStatus().num_peers === 0) ||
+      knownServers(gossip, datacenter).some(({ name }) => name !== nodeName),
     noServerReason: () => otherDatacenterReason(gossip, datacenter),
   });
 }

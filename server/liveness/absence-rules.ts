@@ -14,7 +14,7 @@ export interface AbsenceFacts {
   readonly absence: Observation;
   /** The observer is the agent of the leader. */
   readonly isOwn: boolean;
-  /** The observer is a server, or the node is the leader. The leader may have missed that, for example during a pause. */
+  /** The observer is a server, or the leader has seen no change of the node, as happens during a pause or a cut. */
   readonly mayBeMissed: boolean;
   readonly row: NodeRow | undefined;
   readonly exits: NodeExitsState;
@@ -38,6 +38,8 @@ const settleMs = 10_000;
 const recordMs = 5_000;
 /** Time for an agent that has returned to refute a suspicion, which may end meanwhile. */
 const refuteMs = 2_000;
+/** Ages that come from different hosts may differ by this. */
+const transitMs = 500;
 /** Time for an earlier leader to accept reports. Short-lived leaders may not have received them. */
 const reportMs = 60_000;
 
@@ -68,12 +70,14 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
       ),
   'the observer was absent itself': (facts) => {
     const { goneMs } = timesOf(facts);
-    return isExitRecorded(facts.exits, facts.absence.observer, { goneMs, returnedMs: goneMs });
+    // Its own absence may have been logged much later than it began.
+    const returnedMs = facts.answers.length > 0 && !isConfirmed(facts) ? facts.wallMs : goneMs;
+    return isExitRecorded(facts.exits, facts.absence.observer, { goneMs, returnedMs });
   },
   // A server that was paused has itself as alive all the time. If the agent confirms the absence, the server was cut off.
   'another server saw it alive all the time': ({ absence, answers, uptimeMs }) =>
     absence.state === 'failed' &&
-    (uptimeMs === null || uptimeMs < (absence.untilAgoMs ?? 0)) &&
+    !isConfirmed({ absence, uptimeMs }) &&
     answers.some(
       ({ server, observation }) =>
         server !== absence.node &&
@@ -88,6 +92,11 @@ export function decideAbsence(facts: AbsenceFacts): CommandBody | null {
   if (untilAgoMs === null || (state !== 'failed' && state !== 'left')) return null;
   if (Object.values(objections).some((applies) => applies(facts))) return null;
   return { kind: 'node.absence', v: 1, node, nodeId, state, ...timesOf(facts), evidence: evidence as Json };
+}
+
+/** The agent announced it, or its last start or pause explains it. After a later start, it knows nothing of that time. */
+function isConfirmed({ absence, uptimeMs }: Pick<AbsenceFacts, 'absence' | 'uptimeMs'>): boolean {
+  return absence.state === 'left' || (uptimeMs !== null && uptimeMs + transitMs >= (absence.untilAgoMs ?? 0));
 }
 
 function timesOf({ absence, wallMs }: AbsenceFacts) {

@@ -64,13 +64,15 @@ export class PastAbsences {
   }
 
   #facts(absence: Observation, isOwn: boolean): AbsenceFacts {
-    const { name, clock, startedMs, state } = this.#context;
+    const { gossip, clock, startedMs, state } = this.#context;
     const wallMs = clock.wallMs();
+    const unchangedMs = wallMs - (gossip.member(absence.node)?.sinceMs ?? wallMs);
     return {
       absence,
       isOwn,
       mayBeMissed:
-        absence.node === name || state().servers.has(state().catalog.node(absence.observer)?.id ?? ''),
+        unchangedMs > absence.fromAgoMs ||
+        state().servers.has(state().catalog.node(absence.observer)?.id ?? ''),
       row: state().catalog.node(absence.node),
       exits: state(),
       leaderless: state().leaderless,

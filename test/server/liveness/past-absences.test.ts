@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Observation } from '../../../proto/rpc.ts';
+import type { GossipMember } from '../../../server/gossip-view.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { PastAbsences } from '../../../server/liveness/past-absences.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
@@ -169,5 +170,22 @@ test('a past failure waits for the answer of the agent, and is not written if th
 test('a failure that was declared just after the agent had started again is written', async () => {
   const uptime = async () => ({ runningMs: 3_300 });
   await new PastAbsences({ ...context, uptime }).receive([absenceOf(3_000, 2_500)], true);
+  expect(harness.newEvents()).toHaveLength(2);
+});
+
+test('a failure that the agent cannot confirm is not written if its observer was logged as failed later', async () => {
+  absences = new PastAbsences(context);
+  harness.timeMs = clock.wallMs();
+  harness.alive('db-1');
+  harness.failed('db-1');
+  harness.newEvents();
+  await absences.receive([absenceOf(40_000, 30_000)], true);
+  expect(harness.newEvents()).toEqual([]);
+});
+
+test('a failure that only a client agent saw is written if the agent confirms it and the leader saw no change', async () => {
+  context.gossip.member = () => ({ sinceMs: 0 }) as GossipMember;
+  const uptime = async () => ({ runningMs: 21_000 });
+  await new PastAbsences({ ...context, uptime }).receive([absenceOf(60_000, 20_000)], false);
   expect(harness.newEvents()).toHaveLength(2);
 });

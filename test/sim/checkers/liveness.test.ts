@@ -20,13 +20,13 @@ test('a cut explains a failure while it lasts, but not one before it or long aft
   for (const atMs of [9_000, 41_000]) expect(falseFailure(history, failed(atMs))).toContain('but it ran');
 });
 
-test('a host that is gone must be logged within a minute, and must not recover while it is gone', () => {
+test('a host that is gone must be logged in time, and must not recover while it is gone', () => {
   const history = new NodeHistory('web');
   history.gone.set(true, 10_000);
   const missed = (...events: HealthEvent[]) => missedFailure(history, [joined, ...events], 100_000);
   expect(missed(failed(20_000))).toBe('');
-  expect(missed(failed(80_000))).toContain('as alive');
-  expect(missed(failed(20_000), event(90_000, 'node.recovered', 'failed', 'alive'))).toContain('as alive');
+  expect(missed(failed(95_000))).toContain('as alive');
+  expect(missed(failed(20_000), event(95_000, 'node.recovered', 'failed', 'alive'))).toContain('as alive');
 });
 
 test('a host that stops while it is cut off must be in the log, as failed or as left', () => {

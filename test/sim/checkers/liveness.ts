@@ -6,8 +6,8 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { isNodeState, type NodeHistory, timeOf, verdictMs } from './node-history.ts';
 
-/** Time to log a host that is gone, with an election and the longest suspicion. */
-const loggedMs = 60_000;
+/** Time to log a host that is gone. Servers that have all restarted elect a leader, and then give the hosts a minute to join. */
+const loggedMs = 80_000;
 
 /** Why this `node.failed` is false; '' if it is true. */
 export function falseFailure({ absences, cutOff }: NodeHistory, event: HealthEvent): string {

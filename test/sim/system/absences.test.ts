@@ -38,3 +38,16 @@ test('after all servers were down, the log gets a stop and a pause, and no host 
   await clock.settleFor(60_000);
   expect(exitsOfClients()).toEqual(['a1 left', 'a2 failed']);
 });
+
+test('a server that restarts while only Raft gets through joins gossip after the repair', async () => {
+  const { system, clock } = await start();
+  const server = system.servers[0]!;
+  server.stop();
+  await clock.settleFor(10_000);
+  const repair = system.split([server], { traffic: ['gossip-udp', 'gossip-tcp'] });
+  server.start();
+  await clock.settleFor(60_000);
+  repair();
+  await clock.settleFor(60_000);
+  expect(system.clients[0]!.api!.membership.member(server.name)?.state).toBe('alive');
+});
