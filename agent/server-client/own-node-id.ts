@@ -73,6 +73,8 @@ export class OwnNodeId {
 
   /** Before gossip announces this agent. Rejects with NODE_ID_IN_USE. */
   async checkAtStart(): Promise<void> {
+    // The gossip port is closed meanwhile. Members know this host already, and would declare it failed if a server is slow.
+    if (this.#ports.folder.hasNewId) return;
     // Each server asks the others, so one is enough for a client agent.
     await this.check.askServers(this.#addresses(), this.#ports.config.server ? undefined : 1);
   }

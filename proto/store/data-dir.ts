@@ -57,6 +57,8 @@ const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
 const ignoredNames = /^(meta\.json\.tmp|lost\+found)$/;
 
 export class DataFolder {
+  /** This process has called `takeNewId`, so no other agent can have the node id. */
+  hasNewId = false;
   readonly path: string;
   readonly #disk: Disk;
   readonly #random: Random;
@@ -120,6 +122,7 @@ export class DataFolder {
     const meta = { ...this.#meta, nodeId: makeUuid(this.#random), copyOf, emptying: boundToNodeId };
     await storeMeta(this.#disk, this.path, meta);
     this.#meta = meta;
+    this.hasNewId = true;
     await this.#finishEmptying();
   }
 

@@ -14,8 +14,8 @@ export interface AbsenceFacts {
   readonly absence: Observation;
   /** The observer is the agent of the leader. */
   readonly isOwn: boolean;
-  /** The observer is a server, or the leader has seen no change of the node, as happens during a pause or a cut. */
-  readonly mayBeMissed: boolean;
+  /** The observer is a server. The leader may have missed what it saw, during a pause or a cut. */
+  readonly isServer: boolean;
   readonly row: NodeRow | undefined;
   readonly exits: NodeExitsState;
   readonly leaderless: ClusterState['leaderless'];
@@ -52,8 +52,10 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
   'the agent ran all the time, so the observer was cut off from it': ({ absence, uptimeMs }) =>
     uptimeMs !== null && uptimeMs > absence.fromAgoMs + refuteMs,
   'this server led at that time': ({ absence, leadingMs }) => absence.fromAgoMs <= leadingMs,
-  'this server would have seen it too': ({ absence, isOwn, mayBeMissed, runningMs }) =>
-    !isOwn && !mayBeMissed && absence.fromAgoMs <= runningMs - settleMs,
+  'this server would have seen it too, and the agent does not confirm it': (facts) => {
+    const { absence, isOwn, isServer, runningMs } = facts;
+    return !isOwn && !isServer && absence.fromAgoMs <= runningMs - settleMs && isUnconfirmed(facts);
+  },
   'a leader wrote to the log long after it, and the log knows of no time without one': (facts) => {
     const { goneMs } = timesOf(facts);
     const wasLeaderless = facts.leaderless.some(
@@ -71,13 +73,13 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
   'the observer was absent itself': (facts) => {
     const { goneMs } = timesOf(facts);
     // Its own absence may have been logged much later than it began.
-    const returnedMs = facts.answers.length > 0 && !isConfirmed(facts) ? facts.wallMs : goneMs;
+    const returnedMs = isUnconfirmed(facts) ? facts.wallMs : goneMs;
     return isExitRecorded(facts.exits, facts.absence.observer, { goneMs, returnedMs });
   },
   // A server that was paused has itself as alive all the time. If the agent confirms the absence, the server was cut off.
   'another server saw it alive all the time': ({ absence, answers, uptimeMs }) =>
     absence.state === 'failed' &&
-    !isConfirmed({ absence, uptimeMs }) &&
+    isUnconfirmed({ absence, answers, uptimeMs }) &&
     answers.some(
       ({ server, observation }) =>
         server !== absence.node &&
@@ -94,9 +96,14 @@ export function decideAbsence(facts: AbsenceFacts): CommandBody | null {
   return { kind: 'node.absence', v: 1, node, nodeId, state, ...timesOf(facts), evidence: evidence as Json };
 }
 
-/** The agent announced it, or its last start or pause explains it. After a later start, it knows nothing of that time. */
-function isConfirmed({ absence, uptimeMs }: Pick<AbsenceFacts, 'absence' | 'uptimeMs'>): boolean {
-  return absence.state === 'left' || (uptimeMs !== null && uptimeMs + transitMs >= (absence.untilAgoMs ?? 0));
+/** A failure that the last start or pause of the agent does not explain. False before anybody was asked. */
+function isUnconfirmed({
+  absence,
+  answers,
+  uptimeMs,
+}: Pick<AbsenceFacts, 'absence' | 'answers' | 'uptimeMs'>): boolean {
+  if (absence.state === 'left' || answers.length === 0) return false;
+  return uptimeMs === null || uptimeMs + transitMs < (absence.untilAgoMs ?? 0);
 }
 
 function timesOf({ absence, wallMs }: AbsenceFacts) {

@@ -64,15 +64,12 @@ export class PastAbsences {
   }
 
   #facts(absence: Observation, isOwn: boolean): AbsenceFacts {
-    const { gossip, clock, startedMs, state } = this.#context;
+    const { clock, startedMs, state } = this.#context;
     const wallMs = clock.wallMs();
-    const unchangedMs = wallMs - (gossip.member(absence.node)?.sinceMs ?? wallMs);
     return {
       absence,
       isOwn,
-      mayBeMissed:
-        unchangedMs > absence.fromAgoMs ||
-        state().servers.has(state().catalog.node(absence.observer)?.id ?? ''),
+      isServer: state().servers.has(state().catalog.node(absence.observer)?.id ?? ''),
       row: state().catalog.node(absence.node),
       exits: state(),
       leaderless: state().leaderless,

@@ -2,7 +2,7 @@
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
-import { isExitRecorded, type NodeExitsState, recordExit } from '../tables/node-exits.ts';
+import { isExitRecorded, type NodeExitsState, recordExit, recordReturn } from '../tables/node-exits.ts';
 import { putCheck } from './checks.ts';
 import { failedOutput } from './nodes.ts';
 import { putService } from './services.ts';
@@ -39,6 +39,7 @@ export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsen
     Life: life,
   });
   recordExit(change, row, offset, body.goneMs);
+  recordReturn(change, Node, body.returnedMs);
   const services = change.catalog.servicesOf(Node);
   const checks = change.catalog.checksOf(Node);
   const losesRows = state === 'left' && !change.state.servers.has(row.id);

@@ -77,6 +77,14 @@ export function recordExit(
   change.markChanged(nodeExitsTable.name);
 }
 
+/** For an absence that is written late. An observer that noticed its start much later has still seen the same end. */
+export function recordReturn({ state }: Change<NodeExitsState>, node: string, returnedMs: number): void {
+  const exit = state.nodeExits.get(node)!;
+  // Not the return itself, or a new absence some seconds after it would count as recorded.
+  const timeMs = Math.max(exit.endedMs[0]!, returnedMs - spreadMs / 2);
+  state.nodeExits.set(node, { ...exit, endedMs: [timeMs, ...exit.endedMs].slice(0, endsMax) });
+}
+
 /** Evidence that arrived after `node.failed`. */
 function applyNodeEvidence(
   change: Change<NodeExitsState>,

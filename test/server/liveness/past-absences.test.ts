@@ -1,7 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Observation } from '../../../proto/rpc.ts';
-import type { GossipMember } from '../../../server/gossip-view.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { PastAbsences } from '../../../server/liveness/past-absences.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
@@ -183,9 +182,14 @@ test('a failure that the agent cannot confirm is not written if its observer was
   expect(harness.newEvents()).toEqual([]);
 });
 
-test('a failure that only a client agent saw is written if the agent confirms it and the leader saw no change', async () => {
-  context.gossip.member = () => ({ sinceMs: 0 }) as GossipMember;
+test('a failure that only a client agent saw is written if the agent confirms it', async () => {
   const uptime = async () => ({ runningMs: 21_000 });
   await new PastAbsences({ ...context, uptime }).receive([absenceOf(60_000, 20_000)], false);
+  expect(harness.newEvents()).toHaveLength(2);
+});
+
+test('an absence is written once, although observers noticed its start at very different times', async () => {
+  absences = new PastAbsences(context);
+  for (const agoMs of [60_000, 45_000, 30_000]) await absences.receive([absenceOf(agoMs, 1_000)], true);
   expect(harness.newEvents()).toHaveLength(2);
 });
