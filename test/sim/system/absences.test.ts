@@ -39,15 +39,34 @@ test('after all servers were down, the log gets a stop and a pause, and no host 
   expect(exitsOfClients()).toEqual(['a1 left', 'a2 failed']);
 });
 
-test('a server that restarts while only Raft gets through joins gossip after the repair', async () => {
+test('a server that restarts while only Raft gets through, and then leads, joins gossip after the repair', async () => {
   const { system, clock } = await start();
   const server = system.servers[0]!;
   server.stop();
   await clock.settleFor(10_000);
   const repair = system.split([server], { traffic: ['gossip-udp', 'gossip-tcp'] });
   server.start();
-  await clock.settleFor(60_000);
+  await clock.settleFor(10_000);
+  system.transferLeadership(server);
+  await clock.settleFor(20_000);
+  expect(server.isLeader).toBe(true);
   repair();
   await clock.settleFor(60_000);
   expect(system.clients[0]!.api!.membership.member(server.name)?.state).toBe('alive');
+});
+
+test('a copy that takes a new node id is back at once, and does not wait for the servers with its gossip port closed', async () => {
+  const { system, clock } = await start();
+  const copy = system.addHost('copy', false);
+  copy.host.disk.copyFrom(system.clients[0]!.host.disk);
+  const repair = system.split([copy], { traffic: ['rpc'] });
+  copy.start();
+  await clock.settleFor(5_000);
+  const copiedId = copy.api!.facts.nodeId;
+  const ended = copy.apiEnd;
+  ended.addEventListener('abort', () => system.split([copy], { traffic: ['rpc'] }));
+  repair();
+  while (!ended.aborted && clock.nowMs() < 60_000) await clock.settleFor(100);
+  await clock.settleFor(500);
+  expect(copy.api?.facts.nodeId ?? copiedId).not.toBe(copiedId);
 });

@@ -45,7 +45,3 @@ test('seed 34: the checks of a host that started without a leader are in the cat
     agents: 14,
     faults: ['loseQuorum', 'stopHost', 'startHost'],
   }));
-
-/** Regression: with its new node id, the copy waited for a server that was cut off, and its gossip port was closed meanwhile. */
-test('seed 160: the copy of a host that is cut off does not fail while it changes its node id', () =>
-  expectConvergence({ seed: 160, minutes: 3 }));
