@@ -16,6 +16,8 @@ export interface AbsenceFacts {
   readonly isOwn: boolean;
   /** The observer is a server. The leader may have missed what it saw, during a pause or a cut. */
   readonly isServer: boolean;
+  /** The node is the leader, which keeps its term during a pause if the others cannot elect a new one. */
+  readonly isAboutLeader: boolean;
   readonly row: NodeRow | undefined;
   readonly exits: NodeExitsState;
   readonly leaderless: ClusterState['leaderless'];
@@ -51,7 +53,8 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
     facts.wasAbsent || isExitRecorded(facts.exits, facts.absence.node, timesOf(facts)),
   'the agent ran all the time, so the observer was cut off from it': ({ absence, uptimeMs }) =>
     uptimeMs !== null && uptimeMs > absence.fromAgoMs + refuteMs,
-  'this server led at that time': ({ absence, leadingMs }) => absence.fromAgoMs <= leadingMs,
+  'this server led at that time': (facts) =>
+    facts.absence.fromAgoMs <= facts.leadingMs && (!facts.isAboutLeader || isUnconfirmed(facts)),
   'this server would have seen it too, and the agent does not confirm it': (facts) => {
     const { absence, isOwn, isServer, runningMs } = facts;
     return !isOwn && !isServer && absence.fromAgoMs <= runningMs - settleMs && isUnconfirmed(facts);

@@ -70,6 +70,7 @@ export class PastAbsences {
       absence,
       isOwn,
       isServer: state().servers.has(state().catalog.node(absence.observer)?.id ?? ''),
+      isAboutLeader: absence.node === this.#context.name && absence.state === 'failed',
       row: state().catalog.node(absence.node),
       exits: state(),
       leaderless: state().leaderless,

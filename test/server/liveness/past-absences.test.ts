@@ -193,3 +193,10 @@ test('an absence is written once, although observers noticed its start at very d
   for (const agoMs of [60_000, 45_000, 30_000]) await absences.receive([absenceOf(agoMs, 1_000)], true);
   expect(harness.newEvents()).toHaveLength(2);
 });
+
+test('the pause of a leader that has kept its term is written', async () => {
+  absences = new PastAbsences({ ...context, name: 'web', uptime: async () => ({ runningMs: 2_000 }) });
+  await clock.settleFor(60_000);
+  await absences.receive([absenceOf(20_000, 2_000)], false);
+  expect(harness.newEvents()).toHaveLength(2);
+});
