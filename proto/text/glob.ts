@@ -27,3 +27,21 @@ export function matchesGlob(pattern: string, text: string): boolean {
   while (wanted[at] === '*') at += 1;
   return at === wanted.length;
 }
+
+/** Separates the patterns that begin with `!`, and removes that sign. */
+export function splitPatterns(patterns: readonly string[]): { included: string[]; excluded: string[] } {
+  return {
+    included: patterns.filter((pattern) => !pattern.startsWith('!')),
+    excluded: patterns.filter((pattern) => pattern.startsWith('!')).map((pattern) => pattern.slice(1)),
+  };
+}
+
+/**
+ * True if no value matches a pattern with `!`, and one matches one of the other patterns, if there are any.
+ * A missing value, '', matches no pattern: `*` does not select it, and `!api` does not exclude it.
+ */
+export function matchesPatterns(patterns: readonly string[], values: readonly string[]): boolean {
+  const { included, excluded } = splitPatterns(patterns);
+  const isFound = (pattern: string) => values.some((value) => value !== '' && matchesGlob(pattern, value));
+  return (included.length === 0 || included.some(isFound)) && !excluded.some(isFound);
+}

@@ -5,9 +5,7 @@ import {
   type NotifySettings,
   notifyConfigOf,
   notifySchema,
-  type RouteMatch,
 } from '../../../proto/schema/notify/settings.ts';
-import { matchesGlob } from '../../../proto/text/glob.ts';
 import { secretsOf } from '../../../proto/text/secrets.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
@@ -21,6 +19,7 @@ import {
   valueAt,
 } from '../sources/source-tree.ts';
 import { clusterSettings } from './cluster.ts';
+import { findNeverMatching, findUnusedKeys } from './notify-routes.ts';
 
 export const notifySettings = {
   /** Notifications about problems; null without `notify`, and on agents that are no servers. */
@@ -76,17 +75,11 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
   for (const [index, route] of routes.entries()) {
     checkNames(['routes', index, 'receiver'], route.receiver);
     checkNames(['routes', index, 'escalate_to'], route.escalate_to);
-    if ((route.escalate_after === undefined) !== (route.escalate_to === undefined)) {
-      report('error', ['routes', index], 'needs both escalate_after and escalate_to, or neither of them');
-    }
-    const twice = [route.receiver].flat().find((name) => [route.escalate_to].flat().includes(name));
-    if (twice !== undefined) {
-      report(
-        'error',
-        ['routes', index, 'escalate_to'],
-        `"${twice}" is notified at once by this route: use repeat, or name another receiver`,
-      );
-    }
+    for (const [path, message] of findUnusedKeys(route)) report('error', ['routes', index, ...path], message);
+  }
+  for (const key of ['templates', 'outage'] as const) {
+    if (complete && receivers.length === 0 && settings[key] !== undefined)
+      report('error', [key], 'has no effect without receivers');
   }
   // A receiver that only the default of on_quorum_loss uses was probably forgotten in the routes.
   if (routes.length > 0)
@@ -99,25 +92,14 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
 
 type Report = (level: 'error' | 'warning', path: Path, message: string) => void;
 
-/** A route that can never match is an error, because its author expects notifications. */
 function checkRoutes(
   { routes, receivers, onQuorumLoss }: NotifyConfig,
   datacenter: string,
   report: Report,
 ): void {
-  for (const [index, { match, receivers: names }] of routes.entries()) {
-    if (match.datacenter?.every((pattern) => !matchesGlob(pattern, datacenter))) {
-      const message = `can never match: the servers are in datacenter ${datacenter}`;
-      report('error', ['routes', index, 'match', 'datacenter'], message);
-    }
-    const earlier = names.map((name) =>
-      routes
-        .slice(0, index)
-        .findIndex((each) => each.receivers.includes(name) && includesAll(each.match, match)),
-    );
-    if (earlier.includes(-1)) continue;
-    const message = `can never match: routes[${earlier[0]}] sends all of it to ${names.join(' and ')}, and the first route wins`;
-    report('error', ['routes', index], message);
+  for (const [index, route] of routes.entries()) {
+    for (const [path, reason] of findNeverMatching(route, routes.slice(0, index), datacenter))
+      report('error', ['routes', index, ...path], `can never match: ${reason}`);
   }
   const used = [
     ...routes.flatMap((each) => [...each.receivers, ...(each.escalation?.receivers ?? [])]),
@@ -131,25 +113,6 @@ function checkRoutes(
         `no route names "${name}": it gets no notifications about nodes and checks`,
       );
   }
-}
-
-/** Whether everything that `narrow` matches also matches `wide`. Finds only simple cases. */
-function includesAll(wide: RouteMatch, narrow: RouteMatch): boolean {
-  const narrower = patternsOf(narrow);
-  const covers = (pattern: string, other: string) =>
-    pattern === other || (!pattern.includes('?') && matchesGlob(pattern, other));
-  return [...patternsOf(wide)].every(([field, patterns]) =>
-    narrower.get(field)?.every((other) => patterns.some((pattern) => covers(pattern, other))),
-  );
-}
-
-/** By field, such as `node` or `labels.team`. */
-function patternsOf({ labels = {}, meta = {}, ...fields }: RouteMatch): Map<string, readonly string[]> {
-  return new Map([
-    ...Object.entries(fields),
-    ...Object.entries(labels).map(([name, patterns]) => [`labels.${name}`, patterns] as const),
-    ...Object.entries(meta).map(([name, patterns]) => [`meta.${name}`, patterns] as const),
-  ]);
 }
 
 /** The tree is valid. */

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { parseDuration } from '../../text/duration.ts';
 import { builtInChecks } from '../built-in-checks.ts';
+import { isTimezone, parseTimeRange, parseWeekdays, type RouteHours } from './hours.ts';
 import { findTemplateError } from './placeholders.ts';
 import { type ReceiverConfig, receiverConfig } from './receivers.ts';
 
@@ -9,8 +10,10 @@ export type { ReceiverConfig } from './receivers.ts';
 
 export type Severity = 'critical' | 'warning';
 
-/** What a route selects. A text may have `*` for any characters; of a list, one must match. */
+/** What a route selects. The lists are patterns for `matchesPatterns`. */
 export interface RouteMatch {
+  /** `check`, `node` or `service`. */
+  readonly kind?: readonly string[];
   readonly node?: readonly string[];
   /** Id or name of a service. */
   readonly service?: readonly string[];
@@ -25,6 +28,8 @@ export interface RouteMatch {
 
 export interface RouteConfig {
   readonly receivers: readonly string[];
+  /** Null: always. */
+  readonly hours: RouteHours | null;
   readonly match: RouteMatch;
   readonly delayMs: number;
   /** Names of fields and labels; null: one incident for each node and check. */
@@ -77,12 +82,20 @@ const texts = z.union(
 );
 const httpUrl = z.url({ protocol: /^https?$/, error: 'must be a URL such as https://rollcall.example.com' });
 const severity = z.enum(['critical', 'warning']);
+const kind = z.enum(['check', 'node', 'service']);
+
+function textsFor(parse: (text: string) => unknown, message: string) {
+  return texts.refine((given) => listOf(given).every((text) => parse(text) !== null), message);
+}
 
 const match = z
   .strictObject({
-    node: texts.describe('Name of the node. `*` stands for any characters.'),
+    kind: z
+      .union([kind, z.array(kind).min(1)], 'must be check, node or service, or a list of them')
+      .describe('check, node (failed or missing) or service (too few of its instances are healthy).'),
+    node: texts.describe('Name of the node. `*` stands for any characters, and a leading `!` excludes.'),
     service: texts.describe('Name or id of the service.'),
-    check: texts.describe('Name or id of the check.'),
+    check: texts.describe('Name or id of the check; serfHealth for failed and missing nodes.'),
     tag: texts.describe('Tag of the service.'),
     severity: z
       .union([severity, z.array(severity).min(1)], 'must be critical or warning, or a list of both')
@@ -95,6 +108,20 @@ const match = z
 
 const route = z.strictObject({
   receiver: texts.describe('Name of a receiver, or a list of names.'),
+  hours: textsFor(
+    parseTimeRange,
+    'must be two different times such as "09:00-17:00", or a list of such ranges',
+  )
+    .optional()
+    .describe('Times of the day at which this route applies, such as 09:00-17:00. Default: all day.'),
+  weekdays: textsFor(parseWeekdays, 'must be days such as mon-fri or [sat, sun]')
+    .optional()
+    .describe('Days on which this route applies, such as mon-fri. Default: every day.'),
+  timezone: z
+    .string()
+    .refine(isTimezone, 'must be a time zone such as Europe/Berlin')
+    .optional()
+    .describe('Time zone of hours and weekdays. Default: UTC.'),
   match: match.optional().describe('What this route selects; default: everything.'),
   delay: duration(0, '0s').optional().describe('Notify only problems that last this long. Default: 0s.'),
   group: z
@@ -211,6 +238,7 @@ function routeOf(given: Route): RouteConfig {
   const { group } = given;
   return {
     receivers: listOf(given.receiver),
+    hours: hoursOf(given),
     match: {
       ...(mapValues(fields) as Omit<RouteMatch, 'labels' | 'meta'>),
       ...(labels !== undefined && { labels: mapValues(labels) }),
@@ -225,6 +253,15 @@ function routeOf(given: Route): RouteConfig {
     flapping: given.flapping ?? true,
     escalation:
       after === undefined || to === undefined ? null : { afterMs: ms(after), receivers: listOf(to) },
+  };
+}
+
+function hoursOf({ hours, weekdays, timezone = 'UTC' }: Route): RouteHours | null {
+  if (hours === undefined && weekdays === undefined) return null;
+  return {
+    ranges: listOf(hours ?? '00:00-24:00').map((text) => parseTimeRange(text)!),
+    weekdays: listOf(weekdays ?? 'sun-sat').flatMap((text) => parseWeekdays(text)!),
+    timezone,
   };
 }
 

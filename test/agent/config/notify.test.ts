@@ -23,6 +23,20 @@ test.each([
   ['{receiver: ops, match: {node: web-1, labels: {team: shop, tier: db}}}', 'can never match: routes[0]'],
   ['{receiver: ops, escalate_after: 5m}', 'needs both escalate_after and escalate_to'],
   ['{receiver: ops, escalate_after: 5m, escalate_to: ops}', '"ops" is notified at once'],
+  ['{receiver: ops, group_wait: 5s}', 'has no effect without group'],
+  ['{receiver: ops, group_interval: 5s}', 'has no effect without group'],
+  ['{receiver: ops, timezone: UTC}', 'has no effect without hours'],
+  ['{receiver: ops, match: {service: "!"}}', 'needs a name'],
+  ['{receiver: ops, match: {service: [api, "!a*"]}}', '"api" is also excluded'],
+  ['{receiver: ops, match: {service: "api|web"}}', 'alternatives are a list'],
+  ['{receiver: ops, match: {node: "db-.*"}}', 'patterns have only'],
+  ['{receiver: ops, match: {datacenter: "!dc1"}}', 'the servers are in datacenter dc1'],
+  ['{receiver: ops, match: {check: serfHealth, service: api}}', 'a failed node has no service'],
+  ['{receiver: ops, match: {kind: node, severity: warning}}', 'always critical'],
+  ['{receiver: ops, match: {kind: service, check: http}}', 'has no check'],
+  ['{receiver: ops, match: {check: _agent_synk}}', 'no built-in check'],
+  ['{receiver: ops, match: {check: _node_maintenance}}', 'not a problem'],
+  ['{receiver: ops, match: {check: _server_disk}}', 'on_quorum_loss'],
 ])('the route %s is an error with its line', (route, message) => {
   const found = problemsOf(route);
   expect(found).toEqual([expect.stringContaining(message)]);
@@ -32,6 +46,15 @@ test.each([
 test('a route that matches more than an earlier one is valid', () => {
   expect(problemsOf('{receiver: ops, match: {node: web-1}}')).toEqual([]);
   expect(problemsOf('{receiver: ops, match: {node: [web-1, db], labels: {team: shop}}}')).toEqual([]);
+});
+
+test.each([
+  ['hours: "09:00-17:00"', 'delay: 1h'],
+  ['match: {service: "*"}', 'match: {service: "!api"}'],
+  ['match: {service: ["*", "!api"]}', 'match: {service: api}'],
+  ['match: {datacenter: "!dc2", kind: check}', 'match: {check: serfHealth, service: "!api"}'],
+])('a route with %s leaves something for one with %s', (first, second) => {
+  expect(problemsOf(`{receiver: ops, ${first}}\n    - {receiver: ops, ${second}}`)).toEqual([]);
 });
 
 test('an unknown receiver is a warning when another file may define it', () => {

@@ -1,0 +1,126 @@
+/** Routes that can never match, and keys without an effect. Both are errors, because their author expects notifications. */
+import { isDeepStrictEqual } from 'node:util';
+import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
+import type { NotifySettings, RouteConfig, RouteMatch } from '../../../proto/schema/notify/settings.ts';
+import { matchesGlob, matchesPatterns, splitPatterns } from '../../../proto/text/glob.ts';
+import type { Path } from '../sources/source-tree.ts';
+
+/** The path begins within the route. */
+type RouteError = readonly [path: Path, message: string];
+
+export function* findUnusedKeys(route: NonNullable<NotifySettings['routes']>[number]): Iterable<RouteError> {
+  for (const key of ['group_wait', 'group_interval'] as const) {
+    if (route[key] !== undefined && route.group === undefined) yield [[key], 'has no effect without group'];
+  }
+  if (route.timezone !== undefined && route.hours === undefined && route.weekdays === undefined)
+    yield [['timezone'], 'has no effect without hours or weekdays'];
+  if ((route.escalate_after === undefined) !== (route.escalate_to === undefined))
+    yield [[], 'needs both escalate_after and escalate_to, or neither of them'];
+  const twice = [route.receiver].flat().find((name) => [route.escalate_to].flat().includes(name));
+  if (twice !== undefined)
+    yield [
+      ['escalate_to'],
+      `"${twice}" is notified at once by this route: use repeat, or name another receiver`,
+    ];
+}
+
+/** The reasons why a route, or one of its patterns, can never match. */
+export function* findNeverMatching(
+  route: RouteConfig,
+  earlier: readonly RouteConfig[],
+  datacenter: string,
+): Iterable<RouteError> {
+  const { match, receivers } = route;
+  for (const { path, patterns } of fieldsOf(match)) {
+    const reason = patternsError(path[0]!, patterns);
+    if (reason !== null) yield [['match', ...path], reason];
+  }
+  if (match.datacenter !== undefined && !matchesPatterns(match.datacenter, [datacenter]))
+    yield [['match', 'datacenter'], `the servers are in datacenter ${datacenter}`];
+  const reasons = (match.kind ?? ['node', 'check', 'service']).map((kind) => kindError(kind, match));
+  if (!reasons.includes(null)) yield [['match'], reasons[0]!];
+  const first = receivers.map((name) =>
+    earlier.findIndex((each) => each.receivers.includes(name) && includesAll(each, route)),
+  );
+  if (!first.includes(-1))
+    yield [[], `routes[${first[0]}] sends all of it to ${receivers.join(' and ')}, and the first route wins`];
+}
+
+function patternsError(field: string, patterns: readonly string[]): string | null {
+  const { included, excluded } = splitPatterns(patterns);
+  for (const pattern of [...included, ...excluded]) {
+    if (pattern === '' || pattern.startsWith('!')) return '"!" needs a name after it, such as "!api"';
+    if (pattern !== pattern.trim()) return `"${pattern}" begins or ends with a space`;
+    // Names of checks, tags and labels are free text.
+    const foreignSyntax =
+      field === 'node' || field === 'service' ? /^[~=/]|[\^$|,\\[\]{}]|\.\+|(^|-)\.\*/ : /^(\^|=?~|\.[*+])/;
+    if (foreignSyntax.test(pattern))
+      return `"${pattern}" is compared as a name: patterns have only *, ? and a leading !, and alternatives are a list such as [web, api]`;
+  }
+  const lost = included.find((pattern) => excluded.some((other) => covers(other, pattern)));
+  if (lost !== undefined) return `"${lost}" is also excluded`;
+  if (field !== 'check') return null;
+  const maintenance = included.find((pattern) => /^_(node|service)_maintenance/.test(pattern));
+  if (maintenance !== undefined) return 'maintenance mode is not a problem';
+  const ids = Object.values(builtInChecks).map(({ id }) => id);
+  const unknown = included.find(
+    (pattern) => pattern.startsWith('_agent_') && !ids.some((id) => matchesGlob(pattern, id)),
+  );
+  if (unknown !== undefined) return `there is no built-in check "${unknown}"`;
+  if (included.some((pattern) => pattern.startsWith('_server_')))
+    return 'routes do not apply to warnings about the servers; they go to on_quorum_loss';
+  return null;
+}
+
+/** Why no problem of this kind matches; null if one can. */
+function kindError(kind: string, match: RouteMatch): string | null {
+  const { id, name } = builtInChecks.serfHealth;
+  const required = fieldsOf(match)
+    .filter(({ patterns }) => !matchesPatterns(patterns, []))
+    .map(({ path }) => path[0]);
+  if (kind === 'check')
+    return match.check?.every((pattern) => pattern === id) ? `${id} has the kind node` : null;
+  if (kind === 'service') {
+    const missing = ['node', 'check'].find((field) => required.includes(field));
+    return missing === undefined ? null : `the problem of a whole service has no ${missing}`;
+  }
+  const missing = ['service', 'tag', 'labels'].find((field) => required.includes(field));
+  if (missing !== undefined) return `a failed node has no ${missing}; select it by node or meta`;
+  if (match.severity?.includes('critical') === false) return 'a failed node is always critical';
+  return matchesPatterns(match.check ?? [], [id, name]) ? null : `the check of a failed node is ${id}`;
+}
+
+/** Whether `wide` applies whenever `narrow` does. Finds only simple cases. */
+function includesAll(wide: RouteConfig, narrow: RouteConfig): boolean {
+  if (wide.hours !== null && !isDeepStrictEqual(wide.hours, narrow.hours)) return false;
+  const narrowFields = fieldsOf(narrow.match);
+  const coversAll = (patterns: string[], others: string[]) =>
+    others.every((other) => patterns.some((pattern) => covers(pattern, other)));
+  return fieldsOf(wide.match).every(({ path, patterns }) => {
+    const outer = splitPatterns(patterns);
+    const inner = splitPatterns(
+      narrowFields.find((each) => isDeepStrictEqual(each.path, path))?.patterns ?? [],
+    );
+    if (!coversAll(inner.excluded, outer.excluded)) return false;
+    return (
+      outer.included.length === 0 || (inner.included.length > 0 && coversAll(outer.included, inner.included))
+    );
+  });
+}
+
+/** Whether `pattern` matches every name that `other` matches. */
+function covers(pattern: string, other: string): boolean {
+  return pattern === other || (!pattern.includes('?') && matchesGlob(pattern, other));
+}
+
+function fieldsOf({
+  labels = {},
+  meta = {},
+  ...fields
+}: RouteMatch): Array<{ path: string[]; patterns: readonly string[] }> {
+  return [
+    ...Object.entries(fields).map(([name, patterns]) => ({ path: [name], patterns })),
+    ...Object.entries(labels).map(([name, patterns]) => ({ path: ['labels', name], patterns })),
+    ...Object.entries(meta).map(([name, patterns]) => ({ path: ['meta', name], patterns })),
+  ];
+}

@@ -1,0 +1,42 @@
+/** `hours`, `weekdays` and `timezone` of a route. */
+
+/** A route applies while both the local day and the local time are listed. */
+export interface RouteHours {
+  /** Minutes after midnight, without `to`. A range with `to` before `from` includes midnight. */
+  readonly ranges: ReadonlyArray<{ readonly from: number; readonly to: number }>;
+  /** 0 is Sunday. */
+  readonly weekdays: readonly number[];
+  /** IANA name. */
+  readonly timezone: string;
+}
+
+export const weekdayNames = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
+
+/** Parses `09:00-17:00`. Null if it is invalid or empty. */
+export function parseTimeRange(text: string): RouteHours['ranges'][number] | null {
+  const found = /^(\d\d?):([0-5]\d) ?- ?(\d\d?):([0-5]\d)$/.exec(text);
+  if (found === null) return null;
+  const from = Number(found[1]) * 60 + Number(found[2]);
+  const to = Number(found[3]) * 60 + Number(found[4]);
+  return from < 24 * 60 && to <= 24 * 60 && from !== to ? { from, to } : null;
+}
+
+/** Parses `mon`, `Monday` or `fri-mon`. Null if it is invalid. */
+export function parseWeekdays(text: string): number[] | null {
+  const ends = text
+    .toLowerCase()
+    .split('-')
+    .map((given) => weekdayNames.findIndex((name) => [name, name.slice(0, 3)].includes(given.trim())));
+  if (ends.length > 2 || ends.includes(-1)) return null;
+  const [first = 0, last = first] = ends;
+  return Array.from({ length: ((last - first + 7) % 7) + 1 }, (_, index) => (first + index) % 7);
+}
+
+export function isTimezone(name: string): boolean {
+  try {
+    new Intl.DateTimeFormat('en-US', { timeZone: name });
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
+import { isActive, nextChangeMs } from '../../../server/notify/route-hours.ts';
+
+function hoursOf(keys: object) {
+  return notifyConfigOf(notifySchema.parse({ routes: [{ receiver: 'ops', ...keys }] })).routes[0]!.hours;
+}
+
+const timezone = 'Europe/Berlin';
+const office = hoursOf({ hours: '09:00-17:10', weekdays: 'mon-fri', timezone });
+const sunday = hoursOf({ hours: '02:10-02:40', weekdays: 'Sunday', timezone });
+
+test.each([
+  ['the last second of Friday', office, '2026-03-27T16:09:59Z', true, '2026-03-27T16:10Z'],
+  ['a weekend on which the clocks change', office, '2026-03-27T16:10Z', false, '2026-03-30T07:00Z'],
+  ['an earlier time after a later one', office, '2026-03-27T08:00Z', true, '2026-03-27T16:10Z'],
+  ['an hour that is skipped', sunday, '2026-03-22T12:00Z', false, '2026-04-05T00:10Z'],
+  ['an hour that comes twice', sunday, '2026-10-25T00:40Z', false, '2026-10-25T01:10Z'],
+  ['a night', hoursOf({ hours: '22:00-06:00' }), '2026-03-27T23:00Z', true, '2026-03-28T06:00Z'],
+  [
+    'whole days',
+    hoursOf({ weekdays: 'sat-sun', timezone: 'Asia/Kathmandu' }),
+    '2026-03-28T00:00Z',
+    true,
+    '2026-03-29T18:15Z',
+  ],
+])('the hours of a route and their next change are right for %s', (_, hours, now, active, next) => {
+  expect(isActive(hours, Date.parse(now))).toBe(active);
+  expect(nextChangeMs(hours, Date.parse(now))).toBe(Date.parse(next));
+});
+
+test.each([{}, { weekdays: 'mon-sun' }])('a route with %j always applies', (keys) => {
+  expect([isActive(hoursOf(keys), 0), nextChangeMs(hoursOf(keys), 0)]).toEqual([true, null]);
+});
+
+test.each([
+  { hours: '9-17' },
+  { hours: '09:00-09:00' },
+  { hours: ['09:00-24:01'] },
+  { weekdays: 'mo' },
+  { timezone: 'Berlin' },
+])('%j is an error', (keys) => {
+  expect(() => hoursOf(keys)).toThrow(/must be .* such as/);
+});
