@@ -1,0 +1,82 @@
+/** Compares the event log and the notifications with the truth at the end of a scenario. Each function returns the problems. */
+import { clients } from './cluster.ts';
+import type { Notification } from './receivers.ts';
+import type { Truth } from './truth.ts';
+
+export interface LoggedEvent {
+  readonly Offset: number;
+  readonly Time: string;
+  readonly ObservedAt: string;
+  readonly Kind: string;
+  readonly Node: string;
+  readonly Check: string;
+  readonly To: string;
+  readonly Output: string;
+  readonly Evidence: unknown;
+  readonly Ref: number;
+}
+
+export const webCheck = 'service:web';
+const observedWithinMs = 2_000;
+
+function observedMs(event: LoggedEvent): number {
+  return Date.parse(event.ObservedAt || event.Time);
+}
+
+export function checkFailures(events: readonly LoggedEvent[], truth: Truth): string[] {
+  return events
+    .filter((event) => event.Kind === 'node.failed' && !truth.mayBeFailed(event.Node, observedMs(event)))
+    .map(
+      ({ Offset, Node }) =>
+        `event ${Offset} logs ${Node} as failed while it reached a majority of the servers`,
+    );
+}
+
+/** Every change of a check is logged once, in order, with the time at which it happened. */
+export function checkTransitions(events: readonly LoggedEvent[], truth: Truth): string[] {
+  return clients.flatMap((host) => {
+    const real = truth.checkChanges.filter((change) => change.host === host);
+    const logged = events.filter(
+      (it) => it.Kind === 'check.changed' && it.Node === host && it.Check === webCheck,
+    );
+    const expected = real.map(({ status }) => status).join();
+    const found = logged.map(({ To }) => To).join();
+    if (found !== expected) return [`the check of ${host} changed to [${expected}], the log has [${found}]`];
+    return logged.flatMap((event, at) => {
+      const errorMs = observedMs(event) - real[at]!.atMs;
+      return Math.abs(errorMs) > observedWithinMs
+        ? [`the time of event ${event.Offset} is off by ${errorMs} ms`]
+        : [];
+    });
+  });
+}
+
+export function checkOffsets(events: readonly LoggedEvent[]): string[] {
+  return events.every(({ Offset }, at) => Offset === at + 1) ? [] : ['the offsets are not 1, 2, 3 …'];
+}
+
+export function checkNotifications(notifications: readonly Notification[], truth: Truth): string[] {
+  return notifications
+    .flatMap(({ Alerts }) => Alerts)
+    .filter(({ Node, Check }) =>
+      Check === webCheck
+        ? truth.wasAlwaysHealthy(Node)
+        : isNodeAlert({ Node, Check }) && !truth.wasEverAbsent(Node),
+    )
+    .map(({ Node }) => `the healthy host ${Node} was notified as failed`);
+}
+
+export function isNodeAlert({ Node, Check }: { readonly Node: string; readonly Check: string }): boolean {
+  return Node !== '' && (Check === '' || Check === 'serfHealth');
+}
+
+/**
+ * The last notification of each incident whose end is due. Flapping ends after 20 minutes, the warning about a damaged file after an
+ * hour, and a server that exits says that it cannot notify the end.
+ */
+export function openIncidents(notifications: readonly Notification[]): Notification[] {
+  const last = new Map(notifications.map((it) => [`${it.Receiver} ${it.Incident}`, it]));
+  return [...last.values()]
+    .filter(({ Kind }) => !['resolved', 'quorum_back', 'flapping', 'steady'].includes(Kind))
+    .filter(({ Alerts, Text }) => Alerts[0]?.Check !== '_agent_data' && !Text.includes('end of this problem will not be notified'));
+}

@@ -1,0 +1,87 @@
+/**
+ * Runs scenarios with real processes on a broken network; see docs/failure-modes.md.
+ *
+ *     npm run test:network -- [--jobs 6] [--consul] [NAME…]
+ *
+ * A scenario needs about 1 GiB of memory. Its report and the logs of its agents are in `.rollcall/network/`.
+ */
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { consul } from './cluster.ts';
+import { requireNamespaces, spawnInNamespaces } from './namespaces.ts';
+import { onlyRollcall, scenarios } from './scenarios/index.ts';
+
+const script = fileURLToPath(new URL('run-scenario.js', import.meta.url));
+const timeoutMs = 15 * 60_000;
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { jobs: { type: 'string', default: '6' }, consul: { type: 'boolean', default: false } },
+});
+const product = values.consul ? 'consul' : 'rollcall';
+const known = Object.keys(scenarios).filter((name) => !values.consul || !onlyRollcall.includes(name));
+const names = positionals.length > 0 ? [...new Set(positionals)] : known;
+const unknown = names.find((name) => !known.includes(name));
+if (unknown !== undefined)
+  refuse(`There is no scenario "${unknown}" for ${product}. There are:\n${known.join('\n')}`);
+if (!/^[1-9]\d*$/.test(values.jobs)) refuse('--jobs must be a positive integer.');
+if (values.consul && spawnSync(consul, ['version']).status !== 0)
+  refuse('Set CONSUL to the path of a Consul binary.');
+requireNamespaces();
+
+const failed: string[] = [];
+const running = new Set<Promise<unknown>>();
+for (const name of names) {
+  if (running.size >= Number(values.jobs)) await Promise.race(running);
+  // Starting a cluster needs much more CPU than the rest, so only one starts at a time.
+  await new Promise<void>((onStarted) => {
+    const ended: Promise<unknown> = run(name, onStarted).then(() => running.delete(ended));
+    running.add(ended);
+  });
+}
+await Promise.all(running);
+
+const passed = names.length - failed.length;
+console.log(`network: ${passed} ${values.consul ? 'measured' : 'passed'}, ${failed.length} failed`);
+if (process.env.ROLLCALL_TEST_REPORT_DIR) {
+  // The fields of a Vitest report that `.ci/count.mjs` reads.
+  const report = {
+    numPassedTests: passed,
+    numFailedTests: failed.length,
+    numPendingTests: 0,
+    testResults: [],
+  };
+  writeFileSync(join(process.env.ROLLCALL_TEST_REPORT_DIR, 'network.json'), JSON.stringify(report));
+}
+process.exitCode = failed.length > 0 ? 1 : 0;
+
+async function run(name: string, onStarted: () => void): Promise<void> {
+  const folder = resolve('.rollcall/network', product, name);
+  const file = join(folder, 'report.txt');
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(file, '');
+  const child = spawnInNamespaces([script, name, product, folder]);
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => appendFileSync(file, data));
+  child.stdout.once('data', onStarted);
+  const timer = setTimeout(() => {
+    appendFileSync(file, `PROBLEM: not finished after ${timeoutMs / 60_000} minutes\n`);
+    child.kill('SIGKILL');
+  }, timeoutMs);
+  const [status] = await once(child, 'close');
+  clearTimeout(timer);
+  onStarted();
+  console.log(`${status === 0 ? 'ok' : 'FAILED'} ${name} (${file})`);
+  if (status === 0) return;
+  failed.push(name);
+  console.log(readFileSync(file, 'utf8'));
+}
+
+function refuse(message: string): never {
+  console.error(message);
+  process.exit(2);
+}
