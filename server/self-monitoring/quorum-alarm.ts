@@ -48,6 +48,8 @@ export class QuorumAlarm {
   #progress: { readonly period: string; readonly atMs: number } | null = null;
   #stalledMs = 0;
   #checkedMs = 0;
+  /** Number of other voters that answered the last check. */
+  #answers = 0;
   /** Names of the receivers that were notified of this loss. */
   readonly #notified = new Set<string>();
   readonly #notifiedByOthers = new Set<string>();
@@ -118,7 +120,8 @@ export class QuorumAlarm {
     this.#stalledMs = Math.min(this.#stalledMs, this.report().ageMs ?? Number.POSITIVE_INFINITY);
     const names = notify.config()?.onQuorumLoss ?? [];
     const others = this.#stalledMs >= askAfterMs && names.length > 0 ? this.#otherServers() : [];
-    await Promise.all(others.map((other) => this.#ask(other)));
+    const answered = await Promise.all(others.map((other) => this.#ask(other)));
+    this.#answers = answered.filter(Boolean).length;
     if (this.#stalledMs < askAfterMs) {
       // A server that has just started does not know yet whether the quorum is back.
       if (this.#progress === null || this.#isExiting) return;
@@ -134,16 +137,18 @@ export class QuorumAlarm {
     return this.#notified.has(name) || this.#notifiedByOthers.has(name);
   }
 
-  /** A server that only lacks its own connection to the leader learns here that the cluster works. */
-  async #ask(server: ServerId): Promise<void> {
+  /** A server that only lacks its own connection to the leader learns here that the cluster works. False without an answer. */
+  async #ask(server: ServerId): Promise<boolean> {
     try {
       const { ageMs, notified } = await this.#options
         .rpc(server)
         .call('server.progress', {}, { timeoutMs: checkMs });
       if (ageMs !== null) this.#stalledMs = Math.min(this.#stalledMs, ageMs);
       for (const name of notified) this.#notifiedByOthers.add(name);
+      return true;
     } catch (error) {
       if (!isExpected(error)) throw error;
+      return false;
     }
   }
 
@@ -185,8 +190,18 @@ export class QuorumAlarm {
     this.#lastPeriod = period;
     const advice =
       'All servers are alive in gossip. Check their disks, and the firewall and the MTU between their RPC ports.';
-    const context = cause ?? (alerts.length === 0 ? advice : '');
+    const context = cause ?? `${this.#describeMinority()} ${alerts.length === 0 ? advice : ''}`.trim();
     return { incident, alerts, total: alerts.length, createdMs, context };
+  }
+
+  /** A server cannot tell a stopped majority from one that works without it. '' if the silent servers are no majority. */
+  #describeMinority(): string {
+    const { id, gossip, consensus } = this.#options;
+    const { voters } = consensus.raftNode.status().membership;
+    const silent = voters.filter((voter) => voter !== id).length - this.#answers;
+    if (2 * silent <= voters.length) return '';
+    const name = gossip.members().find((member) => member.id === id)?.name ?? id;
+    return `Server ${name} gets no answer from ${silent} of the ${voters.length} servers. If those run and reach each other, they still notify failures.`;
   }
 
   /** Never rejects. A receiver that fails does not delay the others. */

@@ -118,7 +118,7 @@ export class Expectations {
       () =>
         hosts.every((host) => observer.status(host, 'serfHealth') === 'passing') &&
         // The warning about a damaged file stays for an hour.
- observer.checks.every(({ CheckID, Status }) => Status === 'passing' || CheckID === '_agent_data') &&
+        observer.checks.every(({ CheckID, Status }) => Status === 'passing' || CheckID === '_agent_data') &&
         clients.every((host) => observer.dns.get(host)?.length === clients.length),
     );
     await this.#untilRollcall('a heartbeat', () => receivers.lastHeartbeatMs > faults.lastMs);

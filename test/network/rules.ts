@@ -78,5 +78,8 @@ export function openIncidents(notifications: readonly Notification[]): Notificat
   const last = new Map(notifications.map((it) => [`${it.Receiver} ${it.Incident}`, it]));
   return [...last.values()]
     .filter(({ Kind }) => !['resolved', 'quorum_back', 'flapping', 'steady'].includes(Kind))
-    .filter(({ Alerts, Text }) => Alerts[0]?.Check !== '_agent_data' && !Text.includes('end of this problem will not be notified'));
+    .filter(
+      ({ Alerts, Text }) =>
+        Alerts[0]?.Check !== '_agent_data' && !Text.includes('end of this problem will not be notified'),
+    );
 }

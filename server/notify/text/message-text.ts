@@ -16,7 +16,7 @@ const memberOutputCharsMax = 100;
 export function summaryOf(content: Content): string {
   const { alerts, total, kind } = content;
   if (kind === 'quorum_lost')
-    return 'The servers have lost their quorum: failures are not notified until it is back';
+    return 'A server reports a lost quorum: failures may not be notified until it is back';
   if (kind === 'quorum_back') return 'The servers have a quorum again';
   const [first] = alerts;
   const subject = first === undefined ? '' : total === 1 ? subjectOf(first) : groupOf(alerts, total);

@@ -81,5 +81,6 @@ export const partitions: Record<string, Scenario> = {
     await pause(5_000);
     faults.setCheck('a2', 'critical');
     await Promise.all([expect.serviceFailed('a2'), pause(70_000)]);
+    await expect.notification(new RegExp(`Server ${server} gets no answer from 2 of the 3 servers`));
   },
 };
