@@ -70,16 +70,10 @@ export function isNodeAlert({ Node, Check }: { readonly Node: string; readonly C
   return Node !== '' && (Check === '' || Check === 'serfHealth');
 }
 
-/**
- * The last notification of each incident whose end is due. Flapping ends after 20 minutes, the warning about a damaged file after an
- * hour, and a server that exits says that it cannot notify the end.
- */
+/** The last notification of each incident whose end is due. Flapping ends after 20 minutes, and `_agent_data` after an hour. */
 export function openIncidents(notifications: readonly Notification[]): Notification[] {
   const last = new Map(notifications.map((it) => [`${it.Receiver} ${it.Incident}`, it]));
   return [...last.values()]
     .filter(({ Kind }) => !['resolved', 'quorum_back', 'flapping', 'steady'].includes(Kind))
-    .filter(
-      ({ Alerts, Text }) =>
-        Alerts[0]?.Check !== '_agent_data' && !Text.includes('end of this problem will not be notified'),
-    );
+    .filter(({ Alerts }) => Alerts[0]?.Check !== '_agent_data');
 }
