@@ -15,7 +15,7 @@ import { gossipLeave, startCluster, startRetryJoin } from './start/cluster.ts';
 import { type AgentContext, type AgentOptions, agentContext } from './start/context.ts';
 import { openLocal, startChecks } from './start/local.ts';
 import { makeReloader } from './start/reload.ts';
-import { connectToServers, type ServerConnection } from './start/server-connection.ts';
+import { announceRetirement, connectToServers, type ServerConnection } from './start/server-connection.ts';
 import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
 
@@ -78,6 +78,8 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
     },
     reload: () => reloader.reload(),
     leave: async () => {
+      // First, because a server that has left Raft knows no leader.
+      if (!cluster.nodeId.check.isInUse) await announceRetirement(context, connection.rpc);
       await cluster.server?.leave();
       await leaveGossip(true);
     },

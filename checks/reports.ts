@@ -12,6 +12,8 @@ export interface StatusChange {
   readonly to: CheckStatus;
   readonly output: string;
   readonly cause: ChangeCause;
+  /** Time since the agent started, if the check had its status from before and has not passed since. */
+  readonly sinceRestartMs?: number;
   /** Unix milliseconds. */
   readonly wallMs: number;
 }

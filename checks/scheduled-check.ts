@@ -51,6 +51,8 @@ export class ScheduledCheck {
   readonly #loop: RunLoop | null;
   #state: CheckState;
   #restored = false;
+  /** It has not passed since the agent restarted. */
+  #isRestarting = false;
   #lastRun: RunReport | null = null;
   #expiryTimer: Timer | null = null;
   #startedAtMs = 0;
@@ -72,6 +74,7 @@ export class ScheduledCheck {
 
   restore(saved: SavedCheck, afterRestart: boolean): void {
     this.#state = restoreState(saved, saved.fingerprint === this.fingerprint, this.#now());
+    this.#isRestarting = afterRestart;
     this.#restored = afterRestart && saved.resultWallMs !== null;
   }
 
@@ -130,6 +133,7 @@ export class ScheduledCheck {
   #apply(thresholds: StatusThresholds, status: ResultStatus, output: string, cause: ChangeCause): void {
     const result = { status, output: this.#host.outputLimits().discard ? '' : output };
     this.#restored = false;
+    if (status === 'passing') this.#isRestarting = false;
     this.#setState(applyResult(this.#state, thresholds, result, this.#now()), cause);
   }
 
@@ -137,7 +141,11 @@ export class ScheduledCheck {
     const from = this.#state.status;
     this.#state = state;
     const { status: to, output, changedWallMs: wallMs } = state;
-    if (from !== to) this.#host.onChange({ definition: this.definition, from, to, output, cause, wallMs });
+    if (from === to) return;
+    const restart = this.#isRestarting && {
+      sinceRestartMs: Math.round(this.#now().nowMs - this.#startedAtMs),
+    };
+    this.#host.onChange({ definition: this.definition, from, to, output, cause, wallMs, ...restart });
   }
 
   /** Sets the timer for the moment at which the newest result is too old. */

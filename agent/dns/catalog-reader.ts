@@ -8,7 +8,7 @@ import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { CatalogQuery, CatalogRows, Rpc } from '../../proto/rpc.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
-import { consulStatus, type PendingStatus } from '../../proto/schema/consul-status.ts';
+import { discoveryStatus, type PendingStatus } from '../../proto/schema/consul-status.ts';
 
 export interface NodeRecord {
   readonly name: string;
@@ -163,7 +163,7 @@ function instancesOf({ nodes, services, checks }: CatalogRows, pending: PendingS
     const node = nodeByName.get(service.node);
     const statuses = (checksByNode.get(service.node) ?? [])
       .filter(({ serviceId }) => serviceId === '' || serviceId === service.id)
-      .map(({ id, status }) => consulStatus(status, pending, id));
+      .map((check) => discoveryStatus(check, pending));
     if (node === undefined || statuses.includes('critical')) return [];
     const passing = statuses.every((status) => status === 'passing');
     return {

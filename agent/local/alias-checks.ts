@@ -7,6 +7,7 @@ import type { CheckResult } from '../../checks/types/check-type.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
+import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 
 type Spec = Pick<SpecOf<'alias'>, 'service'>;
@@ -116,21 +117,23 @@ export class LocalAliases {
       checks = { critical: new Map(), pending: new Map(), warning: new Map(), passing: new Map() };
       this.#services.set(check.serviceId, checks);
     }
-    checks[statusGroup(check.status)].set(check.id, check);
+    checks[statusGroup(check)].set(check.id, check);
   }
 
   #remove(check: OwnCheck): void {
     this.#checks.delete(check.id);
     const checks = this.#services.get(check.serviceId);
     if (checks === undefined) return;
-    checks[statusGroup(check.status)].delete(check.id);
+    checks[statusGroup(check)].delete(check.id);
     if (Object.values(checks).every(({ size }) => size === 0)) this.#services.delete(check.serviceId);
   }
 }
 
 /** Stale checks and maintenance count as critical. */
-function statusGroup(status: string): keyof ChecksByStatus {
-  return status === 'pending' || status === 'warning' || status === 'passing' ? status : 'critical';
+function statusGroup(check: OwnCheck): keyof ChecksByStatus {
+  if (discoveryStatus(check, 'critical') === 'passing') return 'passing';
+  const { status } = check;
+  return status === 'pending' || status === 'warning' ? status : 'critical';
 }
 
 /**

@@ -286,8 +286,8 @@ export class LocalServices {
     this.#removals.cancel(id);
   }
 
-  #receiveChange({ definition, to, output, cause }: StatusChange): void {
-    this.#ports.state.changeStatus(definition.id, to, output, cause);
+  #receiveChange({ definition, to, output, cause, sinceRestartMs }: StatusChange): void {
+    this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
     this.#removals.update(definition, this.#runner.view(definition.id));
   }
 

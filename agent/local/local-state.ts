@@ -107,7 +107,13 @@ export class LocalState {
     this.#notifyCheckListeners(id);
   }
 
-  changeStatus(id: string, status: CheckStatus, output: string, cause: StatusCause): void {
+  changeStatus(
+    id: string,
+    status: CheckStatus,
+    output: string,
+    cause: StatusCause,
+    sinceRestartMs?: number,
+  ): void {
     const before = this.#checks.get(id);
     assert(before !== undefined, `the check ${id} exists`);
     if (before.status === status) return;
@@ -115,7 +121,8 @@ export class LocalState {
     this.#checks.set(id, check);
     const serviceName = this.#services.get(check.serviceId)?.name ?? '';
     const owner = check.serviceId === '' ? {} : { service: { id: check.serviceId, name: serviceName } };
-    this.#record({ kind: 'check.status', check: id, ...owner, status, output, cause });
+    const restart = sinceRestartMs !== undefined && { sinceRestartMs };
+    this.#record({ kind: 'check.status', check: id, ...owner, status, output, cause, ...restart });
     const observedAtMs = this.#ports.wallMs();
     const change = { check, serviceName, from: before.status, to: status, output, cause, observedAtMs };
     for (const listener of this.#statusListeners) listener(change);

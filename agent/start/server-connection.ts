@@ -1,5 +1,6 @@
 /** Connects this agent to the servers, and sends them what it knows. */
 
+import { isExpected } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { AccessControl } from '../acl/access-control.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
@@ -82,6 +83,21 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
           tokens: () => agentTokens.current(),
         });
   return { rpc, acl, pool, sync, reporter };
+}
+
+/** Tells the servers not to expect this node back. The agent can also leave while they do not answer. */
+export async function announceRetirement(
+  { identity: { node, nodeId }, logger }: AgentContext,
+  rpc: Rpc,
+): Promise<void> {
+  try {
+    await rpc.call('node.leaving', { node, nodeId }, { timeoutMs: 3_000 });
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    logger.warn(
+      `cannot retire this node: ${error.message}; run \`rollcall force-leave ${node}\` on another host, or it will be reported as missing`,
+    );
+  }
 }
 
 /** Reports failures, which this agent learns from gossip, to the servers. */

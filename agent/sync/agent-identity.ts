@@ -1,12 +1,18 @@
 /** What the servers write into the catalog for the node of this agent. */
+
+import { missingAfterDefaultMs } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 
 export function agentIdentity(
-  { nodeName, advertise: { host }, datacenter, nodeMeta }: AgentConfig,
+  { nodeName, advertise: { host }, datacenter, nodeMeta, missingAfterMs, pendingStatus }: AgentConfig,
   nodeId: string,
 ): AgentIdentity {
   const family = host.includes(':') ? 'ipv6' : 'ipv4';
+  const settings = {
+    ...(missingAfterMs !== missingAfterDefaultMs && { missingAfterMs }),
+    ...(pendingStatus !== 'critical' && { pendingStatus }),
+  };
   return {
     node: nodeName,
     nodeId,
@@ -14,5 +20,6 @@ export function agentIdentity(
     datacenter,
     taggedAddresses: { lan: host, [`lan_${family}`]: host, wan: host, [`wan_${family}`]: host },
     meta: { 'consul-network-segment': '', ...nodeMeta },
+    ...(Object.keys(settings).length > 0 && { settings }),
   };
 }

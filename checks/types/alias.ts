@@ -1,6 +1,6 @@
 /** Has the worst status among the checks of another service or node. */
 import { messageOf } from '../../proto/errors.ts';
-import { consulStatus } from '../../proto/schema/consul-status.ts';
+import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
@@ -11,6 +11,7 @@ export interface FollowedCheck {
   readonly name: string;
   readonly status: string;
   readonly output: string;
+  readonly definition?: Record<string, unknown>;
 }
 
 export interface AliasSource {
@@ -35,8 +36,8 @@ export function aliasCheck(source: AliasSource): CheckType<SpecOf<'alias'>> {
 export function aliasResult(checks: readonly FollowedCheck[]): CheckResult {
   if (checks.length === 0) return passing('No checks found.');
   const worst =
-    checks.find(({ status }) => toResultStatus(status) === 'critical') ??
-    checks.find(({ id, status }) => consulStatus(status, 'critical', id) === 'warning');
+    checks.find((check) => toResultStatus(discoveryStatus(check, 'critical')) === 'critical') ??
+    checks.find((check) => discoveryStatus(check, 'critical') === 'warning');
   if (worst === undefined) return passing('All checks passing.');
   const output = `Aliased check "${worst.name}" failing: ${worst.output}`;
   return { status: toResultStatus(worst.status), output };

@@ -2,12 +2,13 @@
 import type { HealthEvent } from '../schema/event.ts';
 import type { Access } from './access.ts';
 
-/** Events without a node, such as `outage.started`, are about the whole cluster. */
+/** Events without a node or service, such as `outage.started`, are about the whole cluster. */
 export function canReadEvent(
   access: Access,
   { Node, Service, ServiceName }: Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName'>,
 ): boolean {
   if (access.readsAll) return true;
+  if (Node === '' && ServiceName !== '') return access.allows('service:read', ServiceName);
   if (Node === '') return access.allows('operator:read');
   return access.allows('node:read', Node) && canReadService(access, Service, ServiceName);
 }

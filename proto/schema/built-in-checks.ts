@@ -11,7 +11,7 @@ export interface BuiltInCheck extends Pick<OwnCheck, 'id' | 'name' | 'notes' | '
 }
 
 /** All ids with this prefix are reserved, also for later versions. */
-const agentPrefix = '_agent_';
+export const agentPrefix = '_agent_';
 
 export const builtInChecks = {
   serfHealth: {

@@ -5,6 +5,13 @@ import { checkStatus, nodeState } from './status.ts';
 const texts = z.record(z.string(), z.string());
 const index = z.number().int().nonnegative();
 
+/** The settings of an agent that the servers need. Those with their default value are omitted. */
+export const agentSettings = z.object({
+  /** Null: never. */
+  missingAfterMs: z.number().nonnegative().nullable().optional(),
+  pendingStatus: z.enum(['passing', 'warning']).optional(),
+});
+
 export const nodeRow = z.object({
   /** Node name: the key of the row. */
   name: z.string().min(1),
@@ -14,6 +21,7 @@ export const nodeRow = z.object({
   datacenter: z.string(),
   taggedAddresses: texts.nullable(),
   meta: texts.nullable(),
+  settings: agentSettings.optional(),
   state: nodeState,
   /** True for a node that was registered over HTTP and has no agent, so gossip does not know it. */
   external: z.boolean(),
@@ -41,6 +49,8 @@ export const serviceRow = z.object({
   weights: z.object({ passing: z.number().int(), warning: z.number().int() }),
   enableTagOverride: z.boolean(),
   kind: z.string(),
+  /** A number of instances, or a share such as `50%`. */
+  minPassing: z.union([index, z.string().regex(/^\d{1,3}%$/)]).optional(),
   createIndex: index,
   modifyIndex: index,
 });
@@ -62,7 +72,7 @@ export const checkRow = z.object({
   serviceTags: z.array(z.string()),
   /** Consul's `Type`: ttl, http, tcp, script … or ''. */
   type: z.string(),
-  /** Consul's `Definition` of a catalog check. An agent's own has at most `Labels` and `DependsOn`: see `check-labels.ts`. */
+  /** Consul's `Definition` of a catalog check. For an agent's own, see `check-labels.ts`. */
   definition: z.record(z.string(), z.unknown()),
   createIndex: index,
   modifyIndex: index,

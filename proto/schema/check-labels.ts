@@ -1,10 +1,12 @@
 /**
- * Labels and dependencies of a check. Its catalog row has them in `definition`, as API clients may register them for external nodes:
+ * What the servers need of the definition of a check. Its catalog row has them in `definition`, as API clients may register them for external nodes:
  *
- *     Definition: { Labels: { team: shop }, DependsOn: [{ Node: router-1 }] }
+ *     Definition: { Labels: { team: shop }, DependsOn: [{ Node: router-1 }], StartPeriodMs: 0, AffectsDiscovery: false }
  */
 import { isRecord } from '../type-guards.ts';
+import { agentPrefix, isReservedCheckId } from './built-in-checks.ts';
 import type { CheckRow } from './catalog.ts';
+import { startPeriodDefaultMs } from './constants.ts';
 
 type Row = Pick<CheckRow, 'definition'>;
 
@@ -21,13 +23,25 @@ export interface Dependency {
 export interface Labelled {
   readonly labels?: Readonly<Record<string, string>>;
   readonly dependsOn?: readonly Dependency[];
+  readonly startPeriodMs?: number;
+  readonly affectsDiscovery?: boolean;
+  readonly cron?: object | null;
 }
 
 const none = {};
 
 /** The `definition` of an agent's own check. */
-export function withLabels({ labels, dependsOn }: Labelled): CheckRow['definition'] {
+export function withLabels({
+  labels,
+  dependsOn,
+  startPeriodMs,
+  affectsDiscovery,
+  cron,
+}: Labelled): CheckRow['definition'] {
   return {
+    ...(startPeriodMs !== undefined && { StartPeriodMs: startPeriodMs }),
+    ...(affectsDiscovery === false && { AffectsDiscovery: false }),
+    ...(cron && { Scheduled: true }),
     ...(labels !== undefined && { Labels: labels }),
     ...(dependsOn !== undefined && {
       DependsOn: dependsOn.map(({ node, service, check }) => ({
@@ -54,6 +68,21 @@ export function dependenciesOf(row: Row | undefined): readonly Dependency[] {
     service: textOf(Service),
     check: textOf(Check),
   }));
+}
+
+/** False for a check that only notifies. The built-in checks of an agent say nothing about the services of its host. */
+export function affectsDiscovery({
+  id = '',
+  definition,
+}: Partial<Pick<CheckRow, 'id' | 'definition'>>): boolean {
+  return isReservedCheckId(id) ? !id.startsWith(agentPrefix) : definition?.AffectsDiscovery !== false;
+}
+
+/** In milliseconds. Built-in checks have none, because they are added when they fail. */
+export function startPeriodOf({ id, definition }: Pick<CheckRow, 'id' | 'definition'>): number {
+  if (isReservedCheckId(id)) return 0;
+  const { StartPeriodMs: periodMs } = definition;
+  return typeof periodMs === 'number' && Number.isFinite(periodMs) ? periodMs : startPeriodDefaultMs;
 }
 
 function textOf(value: unknown): string {

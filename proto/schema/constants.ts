@@ -12,6 +12,8 @@ export const eventKinds = [
   'node.failed',
   'node.recovered',
   'node.left',
+  'node.missing',
+  'node.retired',
   'node.reaped',
   'node.evidence',
   'check.added',
@@ -19,6 +21,7 @@ export const eventKinds = [
   'check.changed',
   'service.registered',
   'service.deregistered',
+  'service.changed',
   'maintenance.started',
   'maintenance.ended',
   'outage.started',
@@ -43,3 +46,7 @@ export const consulServiceName = 'consul';
 /** Check id of a node's maintenance row; services have `_service_maintenance:ID`. */
 export const nodeMaintenance = '_node_maintenance';
 export const serviceMaintenancePrefix = '_service_maintenance:';
+
+/** Defaults of `start_period` and `missing_after`. Rows omit these values. */
+export const startPeriodDefaultMs = 60_000;
+export const missingAfterDefaultMs = 10 * 60_000;

@@ -58,7 +58,7 @@ export const healthEvent = z.strictObject({
   To: z
     .string()
     .describe(
-      "The new state of a node (alive, failed, left) or status of a check (pending, passing, warning, critical, stale); '' when the thing is gone.",
+      "The new state of a node (alive, failed, left) or status of a check or service (pending, passing, warning, critical, stale); '' when the thing is gone.",
     ),
   Output: z
     .string()

@@ -3,7 +3,7 @@
  * journal id and revision makes delivery exactly-once.
  */
 import { z } from 'zod';
-import { ownCheck, ownService } from './catalog.ts';
+import { agentSettings, ownCheck, ownService } from './catalog.ts';
 import { checkStatus } from './status.ts';
 
 const observed = {
@@ -25,6 +25,8 @@ export const journalRecord = z.discriminatedUnion('kind', [
     status: checkStatus,
     output: z.string(),
     cause: z.enum(['check', 'ttl', 'stale', 'operator']),
+    /** Time since the agent started, if the check had its status from before and has not passed since. */
+    sinceRestartMs: z.number().nonnegative().optional(),
   }),
   z.object({ kind: z.literal('check.put'), ...observed, check: ownCheck }),
   z.object({ kind: z.literal('check.remove'), ...observed, check: z.string() }),
@@ -66,5 +68,6 @@ export const agentIdentity = z.object({
   datacenter: z.string(),
   taggedAddresses: z.record(z.string(), z.string()),
   meta: z.record(z.string(), z.string()),
+  settings: agentSettings.optional(),
 });
 export type AgentIdentity = z.infer<typeof agentIdentity>;

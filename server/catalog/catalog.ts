@@ -4,10 +4,22 @@
  */
 import { assert } from '../../proto/assert.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
+import { Discovery } from './discovery.ts';
 import { Indexes, statusTopic, topicOf } from './indexes.ts';
 import { NodeRows } from './node-rows.ts';
 
+/** Sorted names. */
+export interface CatalogChanges {
+  /** Their row, a service or a check was written. */
+  readonly nodes: readonly string[];
+  /** An instance has changed, or a check that keeps one out of service discovery. */
+  readonly services: readonly string[];
+}
+
 export class Catalog {
+  /** As of the last `takeChanges`. */
+  readonly discovery = new Discovery();
+  readonly #changedNodes = new Set<string>();
   readonly indexes = new Indexes();
   readonly #nodes = new Map<string, NodeRow>();
   readonly #nameOfId = new Map<string, string>();
@@ -69,6 +81,16 @@ export class Catalog {
   /** Names of the nodes that run an instance of this service, sorted. */
   nodesWithService(serviceName: string): string[] {
     return [...(this.#hosts.get(serviceName)?.keys() ?? [])].sort();
+  }
+
+  /** Updates `discovery`, and returns what has changed since the last call. */
+  takeChanges(): CatalogChanges {
+    const nodes = [...this.#changedNodes].sort();
+    this.#changedNodes.clear();
+    const services = nodes.flatMap((name) =>
+      this.discovery.update(name, this.node(name), this.servicesOf(name), this.#checks.unsorted(name)),
+    );
+    return { nodes, services: [...new Set(services)].sort() };
   }
 
   putNode(row: NodeRow): void {
@@ -153,6 +175,7 @@ export class Catalog {
   }
 
   #nodeChanged(name: string, index: number): void {
+    this.#changedNodes.add(name);
     this.indexes.change('nodes', index);
     this.indexes.change(topicOf('node', name), index, this.#nodes.has(name));
   }
@@ -167,6 +190,7 @@ export class Catalog {
 
   #serviceChanged({ node, name }: ServiceRow, index: number): void {
     const exists = this.#hosts.has(name);
+    this.#changedNodes.add(node);
     this.indexes.change('services', index);
     this.indexes.change(topicOf('node', node), index, this.#nodes.has(node));
     this.indexes.change(topicOf('instances', name), index, exists);
@@ -176,6 +200,7 @@ export class Catalog {
 
   #checkChanged({ node, serviceName, status }: CheckRow, index: number): void {
     const row = this.#nodes.get(node);
+    this.#changedNodes.add(node);
     this.indexes.change('checks', index);
     this.indexes.change(statusTopic(status), index);
     this.indexes.change(topicOf('nodeChecks', node), index, row !== undefined);

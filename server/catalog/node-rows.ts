@@ -17,6 +17,11 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
     return list;
   }
 
+  /** Faster than `of` after a change. The order differs between servers. */
+  unsorted(node: string): Iterable<Row> {
+    return this.#byNode.get(node)?.values() ?? [];
+  }
+
   put(row: Row): void {
     const rows = this.#byNode.get(row.node) ?? new Map<string, Row>();
     if (rows.size === 0) this.#byNode.set(row.node, rows);

@@ -3,6 +3,7 @@
  * a check of the instance or of its node is critical. A warning is healthy.
  */
 import type { ServiceHistoryAnswer } from '../../proto/rpc.ts';
+import { affectsDiscovery } from '../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 
@@ -40,6 +41,7 @@ function instanceOf(catalog: Catalog, node: string, serviceId: string): Instance
   const maintenance = [nodeMaintenance, serviceMaintenancePrefix + serviceId];
   const rows = catalog.checksOf(node).filter((row) => row.serviceId === '' || row.serviceId === serviceId);
   const checks = rows
+    .filter(affectsDiscovery)
     .filter(({ id }) => id !== serfHealth && !maintenance.includes(id))
     .map((row) => ({ check: row.id, isOwn: row.serviceId !== '', status: row.status }));
   return {

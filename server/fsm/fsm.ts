@@ -64,6 +64,8 @@ export class Fsm {
   apply(entry: Entry): Applied {
     const state = this.#state;
     assert(entry.index === state.index + 1, () => `entry ${entry.index} after ${state.index}`);
+    // Rows that were loaded from a snapshot are no changes: other servers have not loaded them.
+    state.catalog.takeChanges();
     const applied = this.#applyKind(entry);
     state.index = entry.index;
     state.term = entry.term;
@@ -78,7 +80,7 @@ export class Fsm {
         const change = new Change(this.#state, entry.index, this.#state.events.timeMs);
         applyMembership(change, decode(entry.data) as Membership);
         change.markChanged('catalog');
-        passEventsToTables(change);
+        informTables(change);
         return { ...nothing, events: change.events };
       }
       case 'command':
@@ -107,7 +109,7 @@ export class Fsm {
     );
     const fields = applyBody(change, body);
     if (change.restored !== null) restoreSnapshot(change, stateOf(change.restored));
-    passEventsToTables(change);
+    informTables(change);
     const result = { kind: body.kind, index: entry.index, offset: state.events.last, error: null, ...fields };
     if (idempotencyKey !== null) {
       state.idempotencyKeys.add({ idempotencyKey, elapsedMs, result });
@@ -126,9 +128,18 @@ function markHour({ events, elapsedMs }: State, event: HealthEvent | undefined):
   events.hours = [...events.hours, { offset: event.Offset, elapsedMs }];
 }
 
-function passEventsToTables(change: Change<State>): void {
+function informTables(change: Change<State>): void {
+  passEventsToTables(change, 0);
+  const passed = change.events.length;
+  const changes = change.catalog.takeChanges();
+  for (const table of tables) table.onCatalogChange?.(change, changes);
+  passEventsToTables(change, passed);
+}
+
+function passEventsToTables(change: Change<State>, first: number): void {
   // The list can grow while it is read.
-  for (const event of change.events) {
+  for (let at = first; at < change.events.length; at++) {
+    const event = change.events[at]!;
     for (const table of tables) if (table.onEvent?.(change, event)) change.markChanged(table.name);
   }
 }

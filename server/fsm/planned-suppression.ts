@@ -21,12 +21,15 @@ export function plannedOf(state: Readonly<State>, alert: Named, nowMs: number): 
   return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowMs));
 }
 
-/** Consul's maintenance mode of the node or of the service. */
-function maintenanceOf({ catalog }: Readonly<State>, { node, service }: Named): PlannedSuppression | null {
-  const ofNode = catalog.check(node, nodeMaintenance);
-  const ofService = service === '' ? undefined : catalog.check(node, serviceMaintenancePrefix + service);
-  const row = ofNode ?? ofService;
-  return row === undefined ? null : { kind: 'maintenance', reason: row.notes };
+/** Consul's maintenance mode of the node or of the service. It lasts while the node is shut down. */
+function maintenanceOf(
+  { catalog, absentNodes }: Readonly<State>,
+  { node, service }: Named,
+): PlannedSuppression | null {
+  const reasonOf = (id: string) => catalog.check(node, id)?.notes ?? absentNodes.get(node)?.maintenance[id];
+  const reason =
+    reasonOf(nodeMaintenance) ?? (service === '' ? undefined : reasonOf(serviceMaintenancePrefix + service));
+  return reason === undefined ? null : { kind: 'maintenance', reason };
 }
 
 /** `endOf`: when a silence ends that applies now, Unix milliseconds; null if it does not apply. Of several, the one that ends last. */
@@ -87,5 +90,6 @@ export function targetOf({ catalog }: Readonly<State>, alert: Named): Target {
 const failing: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
 
 function isFailure({ Kind, To }: HealthEvent): boolean {
-  return Kind === 'node.failed' || (Kind.startsWith('check.') && failing.has(To));
+  if (Kind === 'node.failed' || Kind === 'node.missing') return true;
+  return (Kind.startsWith('check.') || Kind === 'service.changed') && failing.has(To);
 }

@@ -1,7 +1,7 @@
 /** What defines a table of the replicated state. The list of tables is in `tables/index.ts`. */
 import { z } from 'zod';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { Catalog } from '../catalog/catalog.ts';
+import type { Catalog, CatalogChanges } from '../catalog/catalog.ts';
 import type { Change } from './change.ts';
 import type { CoreState } from './core-state.ts';
 
@@ -23,6 +23,8 @@ export interface Table<Name, Own, Used, Records, Commands> {
    * which all tables get as well, so it must not emit one for every event.
    */
   readonly onEvent?: (change: Change<Used>, event: HealthEvent) => boolean;
+  /** Called once after the events of a command, also for changes that have no event. It may emit events, and calls `markChanged` itself. */
+  readonly onCatalogChange?: (change: Change<Used>, changes: CatalogChanges) => void;
 }
 
 export interface RecordDefinition<Own, Row> {

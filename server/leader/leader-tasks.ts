@@ -18,6 +18,7 @@ import { AgentWatch } from './agent-watch.ts';
 import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import type { LeaderContext, LeaderTask, RetentionLimits } from './context.ts';
 import { CursorLeases } from './cursor-leases.ts';
+import { expireProblems } from './expire-problems.ts';
 import { createInitialToken } from './initial-token.ts';
 import { createLinkKey } from './link-key.ts';
 import { watchOutages } from './outage-watch.ts';
@@ -64,6 +65,7 @@ const tasks: readonly LeaderTask[] = [
   trimEvents,
   createLinkKey,
   watchOutages,
+  expireProblems,
   createInitialToken,
 ];
 

@@ -59,6 +59,7 @@ export function readDefinitions(
   reportForbiddenScripts(tree, checks, options, problems);
   const definitions = services.map(({ definition }) => definition);
   reportRelativePrograms(checks, problems);
+  if (services.length > 0 || !options.complete) suggestNotifyOnly(alone, problems);
   reportDependencies(checks, definitions, options.complete, problems);
   return {
     checks: alone.map(({ definition }) => definition).filter((check) => kept.has(check)),
@@ -206,6 +207,23 @@ function reportRelativePrograms(checks: ReadonlyArray<Placed<CheckDefinition>>, 
       placeOfValue(tree, ['args']),
       [...path, 'args'],
       `${relative} is relative to /: use the absolute path, or set cwd`,
+    );
+  }
+}
+
+/** A TTL of this length is the heartbeat of a job, and says little about the host. */
+const jobTtlMs = 60 * 60_000;
+
+function suggestNotifyOnly(checks: ReadonlyArray<Placed<CheckDefinition>>, problems: Problems): void {
+  for (const { definition, tree, path } of checks) {
+    const { spec, cron, serviceId, affectsDiscovery } = definition;
+    const isJob =
+      cron !== null || spec.type === 'file_age' || (spec.type === 'ttl' && spec.ttlMs >= jobTtlMs);
+    if (!isJob || serviceId !== '' || affectsDiscovery !== undefined) continue;
+    problems.warning(
+      tree.at,
+      path,
+      'can take all services of this host out of DNS: set affects_discovery: false if it should only notify, or true if that is intended',
     );
   }
 }

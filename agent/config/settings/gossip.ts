@@ -22,6 +22,20 @@ export const gossipSettings = {
     default: true,
     reload: 'live',
   }),
+  /** Null: never. */
+  missingAfterMs: setting({
+    key: 'missing_after',
+    description:
+      'Time after a shutdown of this agent until its node is a critical problem. With `never`, a shutdown retires the node.',
+    schema: text((value) =>
+      value === 'never' || duration(1_000, '1s').safeParse(value).success
+        ? ''
+        : 'must be a duration of at least 1s, such as 10m, or never',
+    ),
+    default: '10m',
+    convert: (value) => (value === 'never' ? null : toMs(value)),
+    reload: 'restart',
+  }),
   /** `lan` within a site, `wan` between sites, `local` for many agents on one machine. */
   gossipProfile: setting({
     key: 'gossip_profile',

@@ -2,7 +2,7 @@
 
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
-import { consulStatus, type PendingStatus } from '../../../proto/schema/consul-status.ts';
+import { discoveryStatus, type PendingStatus } from '../../../proto/schema/consul-status.ts';
 import type { LocalCheck } from '../../local/types.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
@@ -63,9 +63,9 @@ function healthOf(service: OwnService, context: RouteContext) {
   };
 }
 
-function statusOf({ id, status }: LocalCheck, pending: PendingStatus): AggregatedStatus {
-  if (isMaintenanceId(id)) return 'maintenance';
-  const shown = consulStatus(status, pending);
+function statusOf(check: LocalCheck, pending: PendingStatus): AggregatedStatus {
+  if (isMaintenanceId(check.id)) return 'maintenance';
+  const shown = discoveryStatus(check, pending);
   return shown === 'passing' || shown === 'warning' ? shown : 'critical';
 }
 

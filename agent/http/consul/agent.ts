@@ -1,5 +1,5 @@
 /** `/v1/agent/…`: the agent itself and its membership in the cluster. */
-import { ExpectedError } from '../../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { consulVersion } from '../../../proto/version.ts';
 import { error500, multiError } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
@@ -78,9 +78,16 @@ async function leave(_request: ApiRequest, context: RouteContext): Promise<ApiRe
   return empty({}, () => context.stop());
 }
 
-async function forceLeave(request: ApiRequest, { membership }: RouteContext): Promise<ApiResponse> {
+async function forceLeave(request: ApiRequest, { membership, rpc }: RouteContext): Promise<ApiResponse> {
   const name = request.param;
-  if (await membership.forceLeave(name, { prune: request.has('prune') })) return empty();
+  const hasLeft = membership.members().some((member) => member.name === name && member.state === 'left');
+  const isMember = await membership.forceLeave(name, { prune: request.has('prune') });
+  const { isRetired } = await rpc.call('node.retire', { node: name }, { timeoutMs: 3_000 }).catch((error) => {
+    // The next leader learns from gossip that a failed member was removed.
+    if (isExpected(error) && isMember && !hasLeft) return { isRetired: false };
+    throw error;
+  });
+  if (isMember || isRetired) return empty();
   throw error500(`agent: No node found with name '${name}'`, 'NOT_FOUND');
 }
 

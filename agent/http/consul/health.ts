@@ -1,6 +1,7 @@
 /** `/v1/health/…`: checks, and services with their checks. */
 import type { CatalogQuery } from '../../../proto/rpc.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import { consulStatus } from '../../../proto/schema/consul-status.ts';
 import type { ApiRequest } from '../request.ts';
 import type { ApiResponse } from '../response.ts';
@@ -44,20 +45,24 @@ export const healthRoutes = defineRoutes(schemas, {
 function state(request: ApiRequest, context: RouteContext): Promise<ApiResponse<readonly ApiCheck[]>> {
   const wanted = request.required('Missing check state');
   if (wanted === 'any') return checks(request, context, { of: 'checks' });
-  const others = ['pending', 'stale'].filter(
-    (status) => status !== wanted && consulStatus(status, context.config().pendingStatus) === wanted,
-  );
-  return checks(request, context, { of: 'checksInState', states: [wanted, ...others] });
+  const { pendingStatus } = context.config();
+  const others = [
+    ...(wanted === pendingStatus || wanted === 'passing' ? ['pending'] : []),
+    ...(wanted === 'critical' ? ['stale'] : []),
+  ];
+  const isWanted = (row: CheckRow) => row.status === wanted || consulStatus(row, pendingStatus) === wanted;
+  return checks(request, context, { of: 'checksInState', states: [wanted, ...others] }, isWanted);
 }
 
 async function checks(
   request: ApiRequest,
   context: RouteContext,
   query: CatalogQuery,
+  isWanted: (row: CheckRow) => boolean = () => true,
 ): Promise<ApiResponse<readonly ApiCheck[]>> {
   const withNodes = request.has('node-meta');
   return context.catalog.respond(request, { ...query, withNodes }, async ({ checks, nodes }) => {
-    const wanted = checks.filter(nodeNameFilter(request, nodes));
+    const wanted = checks.filter(isWanted).filter(nodeNameFilter(request, nodes));
     const shaped = wanted.map(await checkSerializer(request, wanted, context));
     const selected = await applyFilter(request, context.clock, shaped, checkFields);
     return sortByDistance(request, context, selected, ({ Node }) => Node);
@@ -88,7 +93,8 @@ async function service(
       Service: shapeInstance(service),
       Checks: (checksByNode.get(node.name) ?? [])
         .filter(({ serviceId }) => serviceId === '' || serviceId === service.id)
-        .map(serialize),
+        // Many clients compute the health of an instance from these. `RollcallStatus` keeps the real status.
+        .map((row) => (affectsDiscovery(row) ? serialize(row) : { ...serialize(row), Status: 'passing' })),
     }));
     const wanted = isPassingOnly
       ? shaped.filter(({ Checks }) => Checks.every(({ Status }) => Status === 'passing'))

@@ -45,7 +45,7 @@ export function shapeCheck(row: CheckRow, pending: PendingStatus): ApiCheck {
     Node: row.node,
     CheckID: row.id,
     Name: row.name,
-    Status: consulStatus(row.status, pending, row.id),
+    Status: consulStatus(row, pending),
     Notes: row.notes,
     Output: row.output,
     ServiceID: row.serviceId,
@@ -66,7 +66,7 @@ export function shapeLocalCheck(check: LocalCheck, node: string, pending: Pendin
     Node: node,
     CheckID: check.id,
     Name: check.name,
-    Status: consulStatus(check.status, pending),
+    Status: consulStatus(check, pending),
     Notes: check.notes,
     Output: check.output,
     ServiceID: check.serviceId,
@@ -104,7 +104,7 @@ export function shapeRun(
     })),
     Details: result.details ?? {},
     From: from,
-    Status: consulStatus(to, pending),
+    Status: consulStatus({ status: to }, pending),
     RollcallStatus: to,
   };
 }

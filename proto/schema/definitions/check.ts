@@ -63,6 +63,17 @@ const commonKeys = {
   deregister_critical_service_after: duration
     .optional()
     .describe('Remove the service after this check has been critical for this time, at least 1m.'),
+  start_period: duration
+    .optional()
+    .describe(
+      'Failures are not notified for this time after the registration or a reboot, until the check passes; default: 1m.',
+    ),
+  affects_discovery: z
+    .boolean()
+    .optional()
+    .describe(
+      'With false the check only notifies, and takes no service out of DNS or ?passing; default: true.',
+    ),
   labels: labelsKey,
   depends_on: dependsOnKey,
 };
@@ -117,6 +128,9 @@ export interface CheckDefinition {
   /** null: the agent's limit. */
   readonly outputBytesMax: number | null;
   readonly deregisterServiceAfterMs: number | null;
+  /** Both are missing unless the definition has their key. */
+  readonly startPeriodMs?: number;
+  readonly affectsDiscovery?: boolean;
   /** Missing when there are none. */
   readonly labels?: Readonly<Record<string, string>>;
   /** Includes those of its service. Missing when there are none. */
@@ -192,6 +206,7 @@ export function buildCheck(
   if (raw.output_max_size !== undefined && raw.output_max_size < 0) {
     refuse('output_max_size', 'must be positive', 'Invalid check: MaxOutputMaxSize must be positive');
   }
+  if ((raw.start_period ?? 0) < 0) refuse('start_period', 'must not be negative');
   const labels = labelsOf(raw.labels, refuse);
   const dependsOn = [...(service?.dependsOn ?? []), ...dependenciesOf(raw.depends_on, refuse)];
   const id = raw.id || idOf(name, service);
@@ -212,6 +227,8 @@ export function buildCheck(
     staleAfterIntervals: raw.stale_after ?? staleAfterDefault,
     outputBytesMax: raw.output_max_size || null,
     deregisterServiceAfterMs: raised(raw.deregister_critical_service_after, deregisterAfterMsMin),
+    ...(raw.start_period !== undefined && { startPeriodMs: raw.start_period }),
+    ...(raw.affects_discovery !== undefined && { affectsDiscovery: raw.affects_discovery }),
     ...(labels !== undefined && { labels }),
     ...(dependsOn.length > 0 && { dependsOn }),
     spec,

@@ -17,6 +17,7 @@ import { ignored, type Refuse } from './fields.ts';
 import { type ParsedDefinition, type Path, problem } from './problem.ts';
 import { mainPort, port, servicePorts } from './service-ports.ts';
 
+const minPassingError = 'must be a number of instances from 1, or a share from 1% to 100%';
 const metaPairsMax = 64;
 const metaKeyLengthMax = 128;
 const metaValueLengthMax = 512;
@@ -59,6 +60,12 @@ export const serviceInput = z
     check: checkInput.optional(),
     checks: z.array(checkInput).optional(),
     depends_on: dependsOnKey,
+    min_passing: z
+      .union([z.number(), z.string()], { error: minPassingError })
+      .optional()
+      .describe(
+        'The service is a problem with fewer instances in service discovery: a number, or a share such as 50%.',
+      ),
     kind: z.string().optional().describe("Consul's kind of service; it is only stored."),
     token: z
       .string()
@@ -127,6 +134,7 @@ export function parseServiceDefinition(
       'Invalid Weights: Warning must be greater or equal than 0',
     );
   }
+  const minPassing = minPassingOf(raw.min_passing, refuse);
   const ownPort = mainPort(raw, refuse);
   checkMeta(raw.meta ?? {}, refuse);
   for (const key of ignoredKeys) {
@@ -157,10 +165,17 @@ export function parseServiceDefinition(
       weights,
       enableTagOverride: raw.enable_tag_override ?? false,
       kind: raw.kind ?? '',
+      ...(minPassing !== undefined && { minPassing }),
       token: raw.token ?? '',
       checks,
     },
   };
+}
+
+function minPassingOf(value: ServiceInput['min_passing'], refuse: Refuse): OwnService['minPassing'] {
+  if (value === undefined || /^([1-9]\d?|100)%$/.test(`${value}`)) return value;
+  if (!/^[1-9]\d{0,5}$/.test(`${value}`)) refuse('min_passing', minPassingError);
+  return Number(value);
 }
 
 function buildChecks(

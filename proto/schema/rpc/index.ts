@@ -12,6 +12,7 @@ export * from './node-claim.ts';
 export * from './notify.ts';
 export * from './operator.ts';
 export * from './outages.ts';
+export * from './problems.ts';
 export * from './read.ts';
 export * from './self-monitoring.ts';
 export * from './silences.ts';

@@ -1,5 +1,7 @@
 /** Consul's catalog/deregister: removes a check, a service with its checks, or a whole node. Unknown ids are ignored. */
 import type { WireBody } from '../../../proto/schema/command.ts';
+import { retireAbsent } from '../../problems/nodes.ts';
+import type { ProblemsState } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
@@ -9,12 +11,16 @@ import { removeService } from './services.ts';
 
 const meta: EventMeta = { Cause: 'operator' };
 
-export function applyDeregister(change: Change, body: WireBody<'catalog.deregister'>): ApplyResult {
+export function applyDeregister(
+  change: Change<ProblemsState>,
+  body: WireBody<'catalog.deregister'>,
+): ApplyResult {
   if (body.serviceId !== '') removeService(change, body.node, body.serviceId, meta);
   else if (body.checkId !== '') removeCheck(change, body.node, body.checkId, meta);
   else {
     const row = change.catalog.node(body.node);
     if (row !== undefined) deleteNode(change, row, 'operator');
+    else retireAbsent(change, body.node, 'operator');
   }
   return {};
 }

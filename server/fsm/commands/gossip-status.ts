@@ -3,6 +3,8 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import { expectBack } from '../../problems/nodes.ts';
+import type { ProblemsState } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
@@ -28,6 +30,7 @@ export function applyNodeAlive(
     ...identity,
     taggedAddresses: ofAgent.taggedAddresses ?? {},
     meta: ofAgent.meta ?? {},
+    settings: ofAgent.settings,
   });
   if ('error' in admitted) return admitted;
   const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted);
@@ -65,9 +68,13 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
 }
 
 /** A server keeps its services and checks, because it remains a voter and will return. Other nodes lose theirs. */
-export function applyNodeLeft(change: Change<NodeExitsState>, body: WireBody<'node.left'>): ApplyResult {
+export function applyNodeLeft(
+  change: Change<NodeExitsState & ProblemsState>,
+  body: WireBody<'node.left'>,
+): ApplyResult {
   const row = rowInLife(change, body);
   if (row === undefined || row.state === 'left') return unchanged;
+  if (body.cause === 'leave') expectBack(change, row);
   change.catalog.putNode({ ...row, state: 'left', modifyIndex: change.index });
   if (change.state.servers.has(row.id)) updateSerfHealth(change, row.name, 'critical', leftOutput);
   else change.catalog.clearNode(row.name, change.index);
@@ -85,9 +92,10 @@ export function applyNodeLeft(change: Change<NodeExitsState>, body: WireBody<'no
   return {};
 }
 
-export function applyNodeReap(change: Change, body: WireBody<'node.reap'>): ApplyResult {
+export function applyNodeReap(change: Change<ProblemsState>, body: WireBody<'node.reap'>): ApplyResult {
   const row = rowInLife(change, body);
   if (row === undefined || row.state === 'alive' || change.state.servers.has(row.id)) return unchanged;
+  if (row.state === 'failed') expectBack(change, row);
   deleteNode(change, row, 'reap');
   return {};
 }

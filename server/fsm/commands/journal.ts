@@ -13,6 +13,7 @@ import {
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
+import { type ProblemsState, setIn } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
@@ -28,7 +29,10 @@ export interface JournalBody {
 }
 
 /** Returns the last revision of this journal in the catalog. */
-export function applyJournal(change: Change, body: JournalBody): ApplyResult<{ revision: number }> {
+export function applyJournal(
+  change: Change<ProblemsState>,
+  body: JournalBody,
+): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);
   if ('error' in row) return row;
   let revision = startOf(row, body);
@@ -72,13 +76,17 @@ function observedMsOf({ timeMs }: Change, { observedAtMs, ageMs }: JournalRecord
     : byLeaderMs;
 }
 
-function applyRecord(change: Change, node: string, record: JournalRecord): void {
+function applyRecord(change: Change<ProblemsState>, node: string, record: JournalRecord): void {
   const { revision } = record;
   const observedMs = observedMsOf(change, record);
   const marks = { Revision: revision, ObservedAt: new Date(observedMs).toISOString() };
   const byAgent: EventMeta = { ...marks, Cause: 'check' };
   switch (record.kind) {
     case 'check.status':
+      if (record.sinceRestartMs !== undefined && change.catalog.check(node, record.check) !== undefined) {
+        const agoMs = change.timeMs - observedMs + record.sinceRestartMs;
+        setIn(change.state.checkStarts, node, record.check, change.state.elapsedMs - agoMs);
+      }
       applyStatus(change, node, record, { ...marks, Cause: record.cause });
       return;
     case 'check.put':

@@ -1,5 +1,6 @@
 /** Creates, updates and removes rows of nodes. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
@@ -113,16 +114,18 @@ function refreshNode(change: Change, row: NodeRow, identity: AgentIdentity): Nod
     row.address === host.address &&
     row.datacenter === host.datacenter &&
     sameTexts(row.taggedAddresses, host.taggedAddresses) &&
+    isDeepStrictEqual(row.settings, host.settings) &&
     sameTexts(row.meta, host.meta);
   if (isSame) return row;
-  const next = { ...row, ...host, modifyIndex: change.index };
+  const { settings: _, ...kept } = row;
+  const next = { ...kept, ...host, modifyIndex: change.index };
   change.catalog.putNode(next);
   return next;
 }
 
 function hostOf(identity: AgentIdentity) {
-  const { address, datacenter, taggedAddresses, meta } = identity;
-  return { address, datacenter, taggedAddresses, meta };
+  const { address, datacenter, taggedAddresses, meta, settings } = identity;
+  return { address, datacenter, taggedAddresses, meta, ...(settings && { settings }) };
 }
 
 export function sameTexts(

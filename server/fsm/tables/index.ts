@@ -12,6 +12,7 @@ import { linkKeyTable } from './link-key.ts';
 import { nodeExitsTable } from './node-exits.ts';
 import { notifyTable } from './notify.ts';
 import { outagesTable } from './outages.ts';
+import { problemsTable } from './problems.ts';
 import { restoreTable } from './restore.ts';
 import { serverWarningsTable } from './server-warnings.ts';
 import { silencesTable } from './silences.ts';
@@ -32,5 +33,6 @@ export const tableList = [
   notifyTable,
   linkKeyTable,
   serverWarningsTable,
+  problemsTable,
   restoreTable,
 ] as const;

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
-import { evidenceSentence } from '../text/evidence-sentence.ts';
+import { evidenceSentence } from '../../problems/evidence-sentence.ts';
 
 export type Transition =
   | {

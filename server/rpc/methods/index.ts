@@ -14,6 +14,7 @@ import { nodeClaimMethods } from './node-claim.ts';
 import { notifyMethods } from './notify.ts';
 import { operatorMethods } from './operator.ts';
 import { outageMethods } from './outages.ts';
+import { problemMethods } from './problems.ts';
 import { selfMonitoringMethods } from './self-monitoring.ts';
 import { silenceMethods } from './silences.ts';
 import { snapshotMethods } from './snapshots.ts';
@@ -32,6 +33,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...notifyMethods,
   ...operatorMethods,
   ...outageMethods,
+  ...problemMethods,
   ...selfMonitoringMethods,
   ...silenceMethods,
   ...snapshotMethods,

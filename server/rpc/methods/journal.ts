@@ -107,7 +107,15 @@ function digestOf(catalog: Catalog, row: NodeRow): string {
   return hashRows(identityOf(row), services, checks);
 }
 
-function identityOf({ name, id, address, datacenter, taggedAddresses, meta }: NodeRow): AgentIdentity {
+function identityOf({
+  name,
+  id,
+  address,
+  datacenter,
+  taggedAddresses,
+  meta,
+  settings,
+}: NodeRow): AgentIdentity {
   return {
     node: name,
     nodeId: id,
@@ -115,5 +123,6 @@ function identityOf({ name, id, address, datacenter, taggedAddresses, meta }: No
     datacenter,
     taggedAddresses: taggedAddresses ?? {},
     meta: meta ?? {},
+    ...(settings && { settings }),
   };
 }

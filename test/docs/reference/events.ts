@@ -9,6 +9,9 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'node.failed': 'Gossip has declared a node failed. `Evidence` has the probes and suspicions.',
   'node.recovered': 'A failed node is alive again.',
   'node.left': 'An agent has left the cluster, or `rollcall force-leave` was used for it.',
+  'node.missing':
+    'A node was shut down and has not returned within its `missing_after`. Its state stays `left`.',
+  'node.retired': 'A node that was expected back no longer is, as after `rollcall force-leave`.',
   'node.reaped': 'A node was removed from the catalog.',
   'node.evidence': 'Evidence that arrived after its `node.failed` event. `Ref` is the offset of that event.',
   'check.added': 'A check was registered. `To` is its first status.',
@@ -16,6 +19,8 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'check.changed': 'The status of a check has changed. A new output alone is not an event.',
   'service.registered': 'A service was registered.',
   'service.deregistered': 'A service was removed.',
+  'service.changed':
+    'A service has fallen below its `min_passing` (`critical`), or has reached it again (`passing`).',
   'maintenance.started': 'A node or service is in maintenance mode. `Output` is the reason.',
   'maintenance.ended': 'Maintenance mode has ended.',
   'outage.started': 'Many nodes or checks have failed within a short time; see `notify.outage`.',

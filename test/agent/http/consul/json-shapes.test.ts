@@ -35,7 +35,7 @@ const node = {
 
 test("Consul's clients see stale checks as critical and pending ones as configured", () => {
   const words = ['passing', 'warning', 'critical', 'pending', 'stale', 'fine'];
-  expect(words.map((word) => consulStatus(word, 'critical'))).toEqual([
+  expect(words.map((word) => consulStatus({ status: word }, 'critical'))).toEqual([
     'passing',
     'warning',
     'critical',
@@ -43,8 +43,8 @@ test("Consul's clients see stale checks as critical and pending ones as configur
     'critical',
     'fine',
   ]);
-  expect(consulStatus('pending', 'warning')).toBe('warning');
-  expect(consulStatus('stale', 'warning')).toBe('critical');
+  expect(consulStatus({ status: 'pending' }, 'warning')).toBe('warning');
+  expect(consulStatus({ status: 'stale' }, 'warning')).toBe('critical');
 });
 
 test('an empty Meta is {} or null as in Consul', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { evidenceSentence } from '../../../../server/notify/text/evidence-sentence.ts';
+import { evidenceSentence } from '../../../server/problems/evidence-sentence.ts';
 
 const lastProbe = { address: '10.0.0.5:8301', helpers: [], tcp: 'no reply' };
 

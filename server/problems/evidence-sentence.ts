@@ -1,8 +1,8 @@
 /** The evidence of a `node.failed` event in one sentence. `rollcall why NODE` shows all of it. */
 
-import { evidenceReason } from '../../../proto/text/evidence-reason.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { isRecord } from '../../../proto/type-guards.ts';
+import { evidenceReason } from '../../proto/text/evidence-reason.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import { isRecord } from '../../proto/type-guards.ts';
 
 /** '' for evidence in another format, of an older or newer agent. `agent/gossip/detector/explain-failure.ts` creates it. */
 export function evidenceSentence(evidence: unknown): string {

@@ -1,0 +1,99 @@
+/** The problems of checks, nodes and services. Their rules are in `server/problems/`. */
+import { z } from 'zod';
+import { onCheckStatus, onChecksRemoved, refreshChecks } from '../../problems/checks.ts';
+import { applyExpire } from '../../problems/deadlines.ts';
+import { onNodeEvent, retireAbsent } from '../../problems/nodes.ts';
+import { restoreProblems } from '../../problems/restore.ts';
+import { updateService } from '../../problems/services.ts';
+import {
+  absentNode,
+  newestRows,
+  type ProblemsState,
+  placeOf,
+  problemRow,
+  setIn,
+} from '../../problems/state.ts';
+import type { Change } from '../change.ts';
+import { applyNodeLeft } from '../commands/gossip-status.ts';
+import type { ApplyResult } from '../outcome.ts';
+import { defineTable } from '../table.ts';
+import type { NodeExitsState } from './node-exits.ts';
+
+export const problemsTable = defineTable({
+  name: 'problems',
+  empty: (): ProblemsState => ({
+    problems: new Map(),
+    earlierProblems: new Map(),
+    checkStarts: new Map(),
+    absentNodes: new Map(),
+    retiringNodes: new Map(),
+  }),
+  records: {
+    problem: {
+      schema: problemRow,
+      save: (state) => newestRows(state),
+      load: ({ problems }, row) => setIn(problems, ...placeOf(row.subject), row),
+    },
+    earlierProblem: {
+      schema: problemRow,
+      save: ({ earlierProblems }) => earlierProblems.values(),
+      load: ({ earlierProblems }, row) => earlierProblems.set(row.id, row),
+      isRestored: false,
+    },
+    checkStart: {
+      schema: z.object({ node: z.string(), check: z.string(), elapsedMs: z.number() }),
+      save: ({ checkStarts }) =>
+        [...checkStarts].flatMap(([node, starts]) =>
+          [...starts].map(([check, elapsedMs]) => ({ node, check, elapsedMs })),
+        ),
+      load: ({ checkStarts }, { node, check, elapsedMs }) => setIn(checkStarts, node, check, elapsedMs),
+    },
+    absentNode: {
+      schema: absentNode,
+      save: ({ absentNodes }) => absentNodes.values(),
+      load: ({ absentNodes }, row) => absentNodes.set(row.subject.node, row),
+    },
+    retiringNode: {
+      schema: z.tuple([z.string(), z.number()]),
+      save: ({ retiringNodes }) => retiringNodes,
+      load: ({ retiringNodes }, row) => retiringNodes.set(...row),
+      isRestored: false,
+    },
+  },
+  restore: restoreProblems,
+  commands: {
+    'problems.expire': { level: 1, version: 1, apply: applyExpire },
+    'node.retire': { level: 1, version: 1, apply: applyRetire },
+  },
+  onEvent(change, event) {
+    const { Kind } = event;
+    if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
+    else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
+    else if (Kind.startsWith('node.')) onNodeEvent(change, event);
+    // These functions mark the table themselves.
+    return false;
+  },
+  onCatalogChange(change, { nodes, services }) {
+    for (const node of nodes) refreshChecks(change, node);
+    for (const name of services) updateService(change, name);
+  },
+});
+
+/** A leave can be refused. A shutdown long after that must not retire the node. */
+const retiringMs = 120_000;
+
+/** `isLeaving`: the agent is about to leave. Without it, a node that is alive is not changed. */
+function applyRetire(
+  change: Change<ProblemsState & NodeExitsState>,
+  { node, isLeaving }: { node: string; isLeaving: boolean },
+): ApplyResult<{ isRetired: boolean }> {
+  const { state, catalog } = change;
+  const row = catalog.node(node);
+  if (row?.state === 'failed') {
+    applyNodeLeft(change, { kind: 'node.left', v: 1, node, life: row.life, cause: 'operator' });
+    change.markChanged('catalog');
+    return { isRetired: true };
+  }
+  if (row?.state === 'alive' && isLeaving) state.retiringNodes.set(node, state.elapsedMs + retiringMs);
+  return { isRetired: retireAbsent(change, node, 'operator') };
+}

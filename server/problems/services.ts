@@ -1,0 +1,152 @@
+/** Problems of services: no instance is in service discovery, or fewer than `min_passing`. */
+import type { CheckRow, ServiceRow } from '../../proto/schema/catalog.ts';
+import { serfHealth, startPeriodDefaultMs } from '../../proto/schema/constants.ts';
+import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
+import type { Instance, ServiceInstances } from '../catalog/discovery.ts';
+import { startOf } from './checks.ts';
+import {
+  counted,
+  end,
+  fail,
+  isFailing,
+  isStarting,
+  momentOf,
+  type ProblemChange,
+  pause,
+  put,
+} from './lifecycle.ts';
+import type { ProblemRow } from './state.ts';
+import { subjectOf } from './subject.ts';
+
+const causesMax = 100;
+const namedCausesMax = 3;
+
+/** Call it after the problems of checks and nodes are up to date. */
+export function updateService(change: ProblemChange, name: string): void {
+  const { state, catalog } = change;
+  const known = state.problems.get('')?.get(name);
+  const instances = catalog.discovery.of(name);
+  if (instances === undefined) {
+    pause(change, known, 'deregistered', momentOf(change));
+    return;
+  }
+  const { up, down, maintenance, minimums } = instances;
+  const needed = neededOf(instances);
+  // Maintenance alone is no problem.
+  const isBad = up.size < needed && (down.size > 0 || up.size + maintenance.size < needed);
+  const wasBad = known?.ended === null;
+  if (!isBad && !wasBad) return;
+  const summary = `Instances of ${name} in service discovery: ${up.size} of ${up.size + down.size + maintenance.size}${minimums.size > 0 ? ` (min_passing needs ${needed})` : ''}.`;
+  // Maintenance does not repair it either.
+  const isRepaired = up.size >= needed;
+  if (minimums.size > 0 && (wasBad ? isRepaired : isBad)) {
+    const [From, To] = isBad ? ['passing', 'critical'] : ['critical', 'passing'];
+    change.emit({ Kind: 'service.changed', Service: name, ServiceName: name, From, To, Output: summary });
+  }
+  if (isBad) failService(change, known, instances, summary);
+  else if (isRepaired) end(change, known, momentOf(change), 'passing', summary);
+  else pause(change, known, 'pending', momentOf(change));
+}
+
+/** If the instances disagree, the highest value counts. */
+function neededOf({ up, down, minimums }: ServiceInstances): number {
+  const counts = [...minimums.keys()].map((minimum) =>
+    typeof minimum === 'number'
+      ? minimum
+      : Math.ceil((Number.parseInt(minimum, 10) * (up.size + down.size)) / 100),
+  );
+  return Math.max(1, ...counts);
+}
+
+function failService(
+  change: ProblemChange,
+  known: ProblemRow | undefined,
+  instances: ServiceInstances,
+  summary: string,
+): void {
+  const at = momentOf(change);
+  const down = [...instances.down].sort(byPlace);
+  const blockers = [...new Set(down.slice(0, causesMax).flatMap(({ blockers }) => blockers))].slice(
+    0,
+    causesMax,
+  );
+  const causes = blockers.flatMap((check) => problemOf(change, check)?.key ?? []);
+  const output = [summary, ...blockers.slice(0, namedCausesMax).map(causeText)].join('\n');
+  const first = down[0] ?? [...instances.up, ...instances.maintenance].sort(byPlace)[0]!;
+  const { untilMs, periodMs } = startPeriod(change, instances);
+  const start = untilMs > at.elapsedMs ? { elapsedMs: at.elapsedMs, periodMs: untilMs - at.elapsedMs } : null;
+  const hasStarted = known !== undefined && isFailing(known) && !isStarting(counted(known, at.elapsedMs));
+  const row = fail(
+    change,
+    { subject: serviceSubject(change, first.row), status: 'critical', output, start, causes },
+    at,
+  );
+  if (row.start === null || hasStarted) return;
+  // Instances that replace each other and never pass must not extend the period for ever.
+  const { elapsedMs } = row.start;
+  put(change, {
+    ...row,
+    start: { elapsedMs, periodMs: Math.max(0, Math.min(periodMs, untilMs - elapsedMs)) },
+  });
+}
+
+/** Until which time of the cluster enough instances are starting, and the longest of their start periods. */
+function startPeriod(change: ProblemChange, instances: ServiceInstances) {
+  const { up, down, maintenance } = instances;
+  const needed = neededOf(instances);
+  let periodMs = startPeriodDefaultMs;
+  const endsMs = [...down].map(({ blockers }) => {
+    let endMs = Infinity;
+    for (const check of blockers) {
+      const problem = problemOf(change, check);
+      const start =
+        problem !== undefined && isFailing(problem) ? problem.start : startOf(change, check.node, check.id);
+      periodMs = Math.max(periodMs, start?.periodMs ?? 0);
+      endMs = Math.min(endMs, start === null ? -Infinity : start.elapsedMs + start.periodMs);
+    }
+    return endMs;
+  });
+  // A deployment may be about to register the instances that are lacking.
+  const lacking = Math.max(0, needed - up.size - down.size - maintenance.size);
+  const awaited = needed - up.size - lacking;
+  const untilMs =
+    down.size === 0
+      ? change.state.elapsedMs + periodMs
+      : (endsMs.sort((a, b) => b - a)[Math.min(awaited, down.size) - 1] ?? -Infinity);
+  return { untilMs, periodMs };
+}
+
+function problemOf({ state }: ProblemChange, { node, id }: CheckRow): ProblemRow | undefined {
+  const row = state.problems.get(node)?.get(id === serfHealth ? '' : id);
+  return row?.ended === null ? row : undefined;
+}
+
+function causeText({ node, id, name, status, serviceId }: CheckRow): string {
+  if (id === serfHealth) return `The node ${node} has failed.`;
+  const text = `The check "${name || id}" on ${node} ${status === 'pending' ? 'has no result yet' : `is ${status}`}.`;
+  return serviceId === '' ? `${text} If it should only notify, give it affects_discovery: false.` : text;
+}
+
+/** With the tags, metadata and check labels of one instance, so that the routes of its team match. */
+function serviceSubject(
+  { catalog }: ProblemChange,
+  { node, id, name, tags, meta }: ServiceRow,
+): ProblemSubject {
+  const check = catalog.checksOf(node).find(({ serviceId }) => serviceId === id);
+  const { datacenter, labels } = subjectOf(catalog, node, check?.id);
+  return {
+    node: '',
+    service: name,
+    serviceName: name,
+    check: '',
+    checkName: '',
+    tags,
+    datacenter,
+    labels,
+    meta,
+  };
+}
+
+function byPlace({ row: a }: Instance, { row: b }: Instance): number {
+  return (a.node === b.node ? a.id < b.id : a.node < b.node) ? -1 : 1;
+}

@@ -1,0 +1,77 @@
+/** The list of problems, with who was notified of each. */
+import type { Access } from '../../../proto/acl/access.ts';
+import { canReadService, requireEventRead } from '../../../proto/acl/event-access.ts';
+import { type Problem, type ProblemNotifications, problemsRpc } from '../../../proto/schema/rpc/problems.ts';
+import { listProblems } from '../../problems/list.ts';
+import { serviceCounts } from '../../problems/service-counts.ts';
+import { requireNode } from '../caller.ts';
+import { defineMethods, leaderRead } from '../method.ts';
+
+const notConfigured: ProblemNotifications = {
+  notified: [],
+  withheld: { reason: 'no_route', text: 'no receivers are configured' },
+  acknowledgedBy: '',
+};
+
+export const problemMethods = defineMethods(problemsRpc, {
+  'problems.list': {
+    ...leaderRead,
+    access: 'filtered',
+    handle: (_, { caller, consensus }) => {
+      const access = caller.access();
+      if (!access.allowsAny('service:read')) requireEventRead(access);
+      const { state } = consensus.fsm;
+      const open = listProblems(state, consensus.raftNode)
+        .filter((problem) => problem.ended === null && canRead(access, problem))
+        .map((problem) => withReadableCauses(access, problem))
+        .sort((a, b) => a.severity.localeCompare(b.severity) || b.sinceMs - a.sinceMs);
+      const nodes = state.catalog.nodes().filter(({ name }) => access.allows('node:read', name));
+      const stoppedNodes = [...state.absentNodes.keys()]
+        .filter((name) => access.allows('node:read', name))
+        .sort();
+      const count = (wanted: string) => nodes.filter((row) => row.state === wanted).length;
+      return {
+        problems: open.map((problem) => ({ ...problem, ...notConfigured })),
+        nodes: { alive: count('alive'), expected: count('alive') + count('failed') + stoppedNodes.length },
+        services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
+        stoppedNodes,
+      };
+    },
+  },
+  'node.retire': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ node }, { consensus }) => {
+      const { isRetired } = await consensus.raftNode.propose({
+        kind: 'node.retire',
+        v: 1,
+        node,
+        isLeaving: false,
+      });
+      return { isRetired };
+    },
+  },
+  'node.leaving': {
+    access: (identity, { context, caller }) => requireNode(context, caller, identity),
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ node, nodeId }, { consensus }) => {
+      if (consensus.fsm.state.catalog.node(node)?.id !== nodeId) return {};
+      await consensus.raftNode.propose({ kind: 'node.retire', v: 1, node, isLeaving: true });
+      return {};
+    },
+  },
+});
+
+/** After its first line, the output of a service names nodes and their checks. */
+function withReadableCauses(access: Access, problem: Problem): Problem {
+  if (problem.kind !== 'service' || access.allowsAll('node:read')) return problem;
+  return { ...problem, output: problem.output.split('\n')[0]!, causes: [], tags: [], labels: {}, meta: {} };
+}
+
+function canRead(access: Access, { kind, node, service, serviceName }: Problem): boolean {
+  if (kind === 'service') return access.allows('service:read', serviceName);
+  if (node === '') return access.allows('operator:read');
+  return access.allows('node:read', node) && canReadService(access, service, serviceName);
+}
