@@ -31,6 +31,12 @@ export function parseRules(text: string): PolicyRule[] {
   }
   return [...tree.entries].flatMap(([key, { keyAt, value }]) => {
     if (ignored.has(key)) return [];
+    if (/^(?:namespace|partition)(?:_prefix)?$/.test(key)) {
+      throw wrong(
+        keyAt,
+        `rollcall has no namespaces or partitions: move the rules out of the "${key}" block`,
+      );
+    }
     if (!keys.includes(key)) {
       const meant = suggest(key, keys);
       const hint = meant === undefined ? '' : ` (did you mean "${meant}"?)`;

@@ -14,6 +14,7 @@ import { consulKeysOf, consulPart, reportConsulKeys } from './settings/consul-ke
 import { oldTlsKeys } from './settings/old-tls-keys.ts';
 import { resolveAddressTemplates } from './sources/address-templates.ts';
 import { normalized } from './sources/consul-spelling.ts';
+import { withoutEmptySettings } from './sources/empty-settings.ts';
 import { resolveRefs } from './sources/env-and-file-refs.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
 import { type AgentFlags, flagLayer } from './sources/flags.ts';
@@ -51,7 +52,7 @@ export async function loadConfig(request: LoadRequest, host: HostFacts = thisHos
 
   const files = await readConfigFiles(request.paths, problems);
   const readable = !problems.failed;
-  const parsed = files.flatMap((file) => readTree(file, problems) ?? []);
+  const parsed = files.flatMap((file) => readTree(file, problems) ?? []).map(withoutEmptySettings);
   // If a file cannot be read, settings that seem to be missing may be in it, so they are not reported.
   const complete = request.partial !== true && readable && parsed.length === files.length;
   const references = { env: host.env, complete };

@@ -52,6 +52,7 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
   if (context.complete) {
     checkTls(tree, read(tree, ['server']) === true, problems);
     checkHttps(tree, problems);
+    checkUnusedKeys(tree, problems);
   }
   checkNotify(tree, context, problems);
   return deriveAdvertise(tree, context, problems);
@@ -102,6 +103,24 @@ function checkDataDir(tree: SourceObject, context: RuleContext, problems: Proble
   } else if (!context.dev && !folder && context.complete) {
     const message = 'is missing: set a data directory (--data-dir), or use --dev';
     problems.error({ file: 'configuration', line: 0, column: 0 }, ['data_dir'], message);
+  }
+}
+
+/** Keys that Consul does not have are errors where they have no effect. */
+function checkUnusedKeys(tree: SourceObject, problems: Problems): void {
+  const refuse = (path: Path, reason: string) => {
+    const at = valueAt(tree, path)?.at;
+    if (at !== undefined && at.file !== defaultPlace.file)
+      problems.error(at, path, `has no effect ${reason}`);
+  };
+  if (read(tree, ['server']) !== true) {
+    for (const key of ['max_events', 'max_age'])
+      refuse(['event_log', key], 'on a client agent: set it on the servers');
+  }
+  for (const listener of ['read_only', 'status_page']) {
+    // An explicit -1 turns a configured listener off.
+    const hasPort = placeOfValue(tree, ['ports', listener]).file !== defaultPlace.file;
+    if (!hasPort) refuse(['addresses', listener], `without a port: set ports.${listener}`);
   }
 }
 

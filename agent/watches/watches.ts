@@ -23,22 +23,24 @@ export interface WatchPorts {
   readonly secrets: () => readonly string[];
 }
 
+interface RunningWatch {
+  readonly config: WatchConfig;
+  readonly removed: AbortController;
+}
+
 export class Watches {
   readonly #ports: WatchPorts;
-  #configs: readonly WatchConfig[] = [];
-  #abort = new AbortController();
-  #loops: ReadonlyArray<Promise<void>> = [];
+  readonly #stopped = new AbortController();
+  /** Also those of removed watches whose handler still runs. */
+  readonly #loops = new Set<Promise<void>>();
+  #running: readonly RunningWatch[] = [];
 
   constructor(ports: WatchPorts) {
     this.#ports = ports;
   }
 
-  /** Starts all watches again if one has changed. */
+  /** Unchanged watches continue. The running handler of a changed or removed watch may finish, as in Consul. */
   configure(configs: readonly WatchConfig[]): void {
-    if (isDeepStrictEqual(configs, this.#configs)) return;
-    this.#configs = configs;
-    this.#abort.abort();
-    this.#abort = new AbortController();
     const { api, logger } = this.#ports;
     if (api === null) {
       if (configs.length > 0)
@@ -47,24 +49,36 @@ export class Watches {
         );
       return;
     }
-    const { signal } = this.#abort;
-    const ending = Promise.all(this.#loops).then(() => {});
-    this.#loops = [ending, ...configs.map((config) => this.#follow(config, api, signal))];
+    const unmatched = [...this.#running];
+    this.#running = configs.map((config) => {
+      const index = unmatched.findIndex((watch) => isDeepStrictEqual(watch.config, config));
+      return index === -1 ? this.#start(config, api) : unmatched.splice(index, 1)[0]!;
+    });
+    for (const watch of unmatched) watch.removed.abort();
   }
 
   /** Ends running handlers. */
   async stop(): Promise<void> {
-    this.#abort.abort();
+    this.configure([]);
+    this.#stopped.abort();
     await Promise.all(this.#loops);
   }
 
+  #start(config: WatchConfig, api: OwnApi): RunningWatch {
+    const removed = new AbortController();
+    const loop = this.#follow(config, api, removed.signal).finally(() => this.#loops.delete(loop));
+    this.#loops.add(loop);
+    return { config, removed };
+  }
+
   async #follow(config: WatchConfig, api: OwnApi, signal: AbortSignal): Promise<void> {
+    const stopped = this.#stopped.signal;
     const { sandbox, logger, secrets } = this.#ports;
     const onError = (message: string) => logger.warn(`watch ${config.path}: ${message}`);
     try {
       for await (const response of changedResponses(config, api, { signal, onError, pause })) {
-        const problem = await runHandler(config.handler, response, sandbox, signal);
-        if (problem !== null && !signal.aborted) onError(redactor(secrets())(problem, cutLine));
+        const problem = await runHandler(config.handler, response, sandbox, stopped);
+        if (problem !== null && !stopped.aborted) onError(redactor(secrets())(problem, cutLine));
       }
     } catch (error) {
       if (!signal.aborted) logger.error(`watch ${config.path} has stopped: ${messageOf(error)}`);

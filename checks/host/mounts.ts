@@ -3,6 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 
 export interface Mount {
+  /** `MAJOR:MINOR`, the same for all mounts of a file system. */
+  readonly device: string;
   /** Folder within the file system that is mounted. */
   readonly root: string;
   readonly mountPoint: string;
@@ -20,9 +22,10 @@ export function parseMountinfo(text: string): Mount[] {
   return text.split('\n').flatMap((line) => {
     const [mount = '', fileSystem] = line.split(' - ');
     if (fileSystem === undefined) return [];
-    const [, , , root = '', mountPoint = '', options = ''] = mount.split(' ');
+    const [, , device = '', root = '', mountPoint = '', options = ''] = mount.split(' ');
     const [type = '', , fileSystemOptions = ''] = fileSystem.split(' ');
     return {
+      device,
       root: decodeOctal(root),
       mountPoint: decodeOctal(mountPoint),
       options: options.split(','),
@@ -32,8 +35,16 @@ export function parseMountinfo(text: string): Mount[] {
   });
 }
 
-/** What is wrong with the mount that holds `path`, an absolute path without symbolic links; null when nothing is. */
-export function mountProblem(path: string, mountinfo: string, fstab: string): string | null {
+/**
+ * What is wrong with the mount that holds `path`, an absolute path without symbolic links; null when nothing is. `initMountinfo` is that
+ * of process 1, or ''.
+ */
+export function mountProblem(
+  path: string,
+  mountinfo: string,
+  fstab: string,
+  initMountinfo = '',
+): string | null {
   const expected = fstab
     .split('\n')
     .map((line) => line.trim().split(/\s+/))
@@ -44,8 +55,11 @@ export function mountProblem(path: string, mountinfo: string, fstab: string): st
     }))
     .filter(({ options }) => !options.includes('noauto'));
   const entry = innermost(expected, path);
-  const mount = innermost(parseMountinfo(mountinfo), path);
-  if (mount === undefined) return null;
+  const own = innermost(parseMountinfo(mountinfo), path);
+  if (own === undefined) return null;
+  // systemd gives a service read-only copies of the host's mounts. In a container, process 1 may have another file system at this path.
+  const ofInit = innermost(parseMountinfo(initMountinfo), path);
+  const mount = ofInit?.device === own.device ? ofInit : own;
   if (entry !== undefined && entry.mountPoint.length > mount.mountPoint.length) {
     return `nothing is mounted at ${entry.mountPoint}, but /etc/fstab has an entry for it`;
   }
@@ -62,10 +76,12 @@ export function mountProblem(path: string, mountinfo: string, fstab: string): st
 
 /** Like `mountProblem` for this host; null on systems without these files. */
 export async function hostMountProblem(path: string): Promise<string | null> {
-  const [mountinfo, fstab] = await Promise.all(
-    ['/proc/self/mountinfo', '/etc/fstab'].map((file) => readFile(file, 'utf8').catch(unlessOutOfFiles(''))),
+  const [mountinfo, fstab, initMountinfo] = await Promise.all(
+    ['/proc/self/mountinfo', '/etc/fstab', '/proc/1/mountinfo'].map((file) =>
+      readFile(file, 'utf8').catch(unlessOutOfFiles('')),
+    ),
   );
-  return mountProblem(path, mountinfo!, fstab!);
+  return mountProblem(path, mountinfo!, fstab!, initMountinfo);
 }
 
 /** Of the entries that contain the path, the one with the longest mount point; of equal ones the last, which covers the others. */

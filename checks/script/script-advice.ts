@@ -11,6 +11,8 @@ const shells = /^(?:sh|bash|dash|ash|zsh|ksh)$/;
 const notRun = [126, 127];
 /** Exit code of a shell for a syntax error. Plugins of Nagios use it for critical. */
 const shellError = 2;
+const sudoRefusal =
+  /^sudo: .*(?:no new privileges|is required|command not found|must have a tty|effective uid is not 0|unable to execute)|^Sorry, user \S+ (?:is not allowed to execute|may not run sudo)|^\S+ is not in the sudoers file/m;
 
 /** One line, or '' if there is nothing to explain. Reads the first line of the program and of its first argument. */
 export async function scriptAdvice(
@@ -50,4 +52,19 @@ async function exists(path: string, facts: AdviceFacts): Promise<boolean> {
     () => true,
     () => false,
   );
+}
+
+/** True if `sudo` did not run its command. It then exits with 1, like a plugin with a warning. */
+export function isRefusedBySudo(output: string): boolean {
+  return sudoRefusal.test(output);
+}
+
+/** One line about the restriction of the systemd service that may have caused this output, or ''. */
+export function restrictionAdvice(output: string): string {
+  if (output.includes('"no new privileges"')) {
+    return "rollcall's systemd service does not allow sudo without a drop-in (docs/install.md, Scripts with sudo)";
+  }
+  return output.includes(': Read-only file system')
+    ? "under rollcall's systemd service, scripts can write only to /tmp, /var/tmp and the data directory: add other folders to ReadWritePaths"
+    : '';
 }

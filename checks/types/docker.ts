@@ -23,7 +23,7 @@ export function dockerCheck(
   socketPath: string,
 ): CheckType<SpecOf<'docker'>> {
   return {
-    async run({ container, args }, { timeoutMs, outputBytesMax, signal }) {
+    async run({ container, args, warningExitCodes }, { timeoutMs, outputBytesMax, signal }) {
       const endsAtMs = clock.nowMs() + timeoutMs;
       const request = async (
         method: 'GET' | 'POST',
@@ -62,7 +62,7 @@ export function dockerCheck(
           return critical(`start exec failed for container ${container}: ${errorText(started)}`);
         }
         const inspected = await request('GET', `/exec/${exec}/json`, {});
-        return resultOf(started.body, inspected, outputBytesMax);
+        return resultOf(started.body, inspected, outputBytesMax, warningExitCodes);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         return critical(
@@ -75,7 +75,12 @@ export function dockerCheck(
   };
 }
 
-function resultOf(stream: Uint8Array, inspected: HttpResponse, outputBytesMax: number): CheckResult {
+function resultOf(
+  stream: Uint8Array,
+  inspected: HttpResponse,
+  outputBytesMax: number,
+  warningExitCodes: readonly number[] | undefined,
+): CheckResult {
   const output = joinFrames(stream, outputBytesMax);
   const { Running, ExitCode } = JSON.parse(textOf(inspected.body)) as {
     Running?: boolean;
@@ -85,7 +90,7 @@ function resultOf(stream: Uint8Array, inspected: HttpResponse, outputBytesMax: n
     return critical(`The program in the container wrote more than ${outputReadBytesMax} bytes\n${output}`);
   }
   const metrics = parsePerfdata(joinFrames(stream, Math.max(outputBytesMax, perfdataBytesMax)));
-  return { status: exitStatus(ExitCode), output, metrics, details: { exitCode: ExitCode } };
+  return { status: exitStatus(ExitCode, warningExitCodes), output, metrics, details: { exitCode: ExitCode } };
 }
 
 /** The engine sends stdout and stderr as frames of one stream. */

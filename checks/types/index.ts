@@ -37,7 +37,10 @@ const entries: { readonly [Name in RunnableName]: Entry<Name> } = {
     'network',
     async (ports) => (await import('./docker.ts')).dockerCheck(ports.http, ports.clock, ports.dockerSocket),
   ],
-  os_service: ['process', async ({ sandbox }) => (await import('./os-service.ts')).osServiceCheck(sandbox)],
+  os_service: [
+    'process',
+    async ({ sandbox, clock }) => (await import('./os-service.ts')).osServiceCheck(sandbox, clock),
+  ],
   http: ['network', async ({ http, clock }) => (await import('./http.ts')).httpCheck(http, clock)],
   tcp: ['network', async ({ dialer }) => (await import('./tcp.ts')).tcpCheck(dialer)],
   udp: ['network', async ({ dialer }) => (await import('./udp.ts')).udpCheck(dialer)],

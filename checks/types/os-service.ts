@@ -1,22 +1,141 @@
-/** Checks that a systemd unit is active. When systemctl gives no clear state, it is a warning. */
+/** Checks that a systemd unit is active and does not keep restarting. When systemctl gives no clear state, it is a warning. */
+import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { textOf } from '../output-buffer.ts';
+import { textOf, truncateOutput } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
-import { type CheckType, critical, passing, warning } from './check-type.ts';
+import type { ResultStatus } from '../status-machine.ts';
+import { type CheckType, critical, type RunContext, warning } from './check-type.ts';
+import { RestartHistory, restartsInLoopMin } from './restart-history.ts';
+
+const properties = [
+  'Id',
+  'Type',
+  'LoadState',
+  'ActiveState',
+  'SubState',
+  'Result',
+  'NRestarts',
+  'ConditionResult',
+  'ConsistsOf',
+  'Wants',
+] as const;
+/** A property is '' if this type of unit or this version of systemd does not have it. */
+type Unit = Readonly<Record<(typeof properties)[number], string>>;
 
 /** States of units that do not run or do not exist. */
-const criticalStates = new Set(['inactive', 'failed', 'deactivating', 'maintenance', 'unknown']);
+const criticalStates = new Set(['inactive', 'failed', 'deactivating', 'maintenance']);
+const passingStates = new Set(['active', 'reloading', 'refreshing']);
+const propertiesBytesMax = 262_144;
 
-export function osServiceCheck(sandbox: Sandbox): CheckType<SpecOf<'os_service'>> {
+export function osServiceCheck(
+  sandbox: Sandbox,
+  clock: Pick<Clock, 'nowMs'>,
+): CheckType<SpecOf<'os_service'>> {
+  const histories = new WeakMap<SpecOf<'os_service'>, RestartHistory>();
   return {
-    async run({ unit }, context) {
-      const args = ['systemctl', 'is-active', '--', unit];
-      const run = await sandbox.run({ args, cwd: '/', env: { LC_ALL: 'C' } }, context);
-      if (!run.ok) return warning(`Service ${unit}: os_service checks need systemctl: ${run.reason}`);
-      const state = textOf(run.result.output).trim();
-      const output = `Service ${unit}: ${state || 'no output from systemctl'}`;
-      if (run.result.exitCode === 0) return passing(output);
-      return criticalStates.has(state) ? critical(output) : warning(output);
+    async run(spec, context) {
+      const output = (text: string) =>
+        truncateOutput(`Service ${spec.unit}: ${text}`, context.outputBytesMax);
+      const shown = await show([spec.unit], sandbox, context);
+      if (typeof shown === 'string') return warning(output(shown));
+      const unit = shown[0]!;
+      const parts = await partsOf(unit, sandbox, context);
+      if (typeof parts === 'string') return warning(output(parts));
+
+      const history = histories.get(spec) ?? new RestartHistory();
+      histories.set(spec, history);
+      const restarted = parts.reduce(
+        (most, part) => (restartsOf(part) > restartsOf(most) ? part : most),
+        unit,
+      );
+      if (waitsForRestart(restarted)) history.recordExit(restarted.Result === 'success');
+      const isLoop = history.isLoopAfter(restartsOf(restarted), clock.nowMs());
+
+      const down = parts.filter((part) => isMissingPart(part, unit));
+      if (down.length > 0) {
+        const states = down.map((part) => `${part.Id} is ${describe(part)}`);
+        return critical(output(`${describe(unit)}, but ${states.join('; ')}`));
+      }
+      const status = statusOf(unit);
+      if (isLoop && status !== 'critical')
+        return critical(output(`${describe(unit)}, but ${restarted.Id} keeps restarting`));
+      return { status, output: output(describe(unit)) };
     },
   };
+}
+
+/** At least one unit, or what went wrong. */
+async function show(
+  names: readonly string[],
+  sandbox: Sandbox,
+  context: RunContext,
+): Promise<Unit[] | string> {
+  const args = ['systemctl', 'show', `--property=${properties.join(',')}`, '--', ...names];
+  const run = await sandbox.run(
+    { args, cwd: '/', env: { LC_ALL: 'C' } },
+    { ...context, outputBytesMax: propertiesBytesMax },
+  );
+  if (!run.ok) return `os_service checks need systemctl: ${run.reason}`;
+  const text = textOf(run.result.output).trim();
+  const units = text
+    .split('\n\n')
+    .map(parseUnit)
+    .filter((unit) => unit.ActiveState !== '');
+  return units.length > 0 ? units : text || 'no output from systemctl';
+}
+
+function parseUnit(text: string): Unit {
+  const lines = text.split('\n');
+  const read = (name: string) =>
+    lines.find((line) => line.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
+  return Object.fromEntries(properties.map((name) => [name, read(name)])) as Unit;
+}
+
+/**
+ * A unit without a process stays active when the units that do its work fail: Debian 12 runs `postfix` as `postfix@-`. Returns the
+ * instances of such a service, and the units that are `PartOf=` such a service or target and are started by it.
+ */
+async function partsOf(unit: Unit, sandbox: Sandbox, context: RunContext): Promise<Unit[] | string> {
+  const hasNoProcess = unit.SubState === 'exited' || unit.Id.endsWith('.target');
+  if (unit.ActiveState !== 'active' || !hasNoProcess) return [];
+  const instancePrefix = unit.Id.replace(/\.\w+$/, '@');
+  const wanted = namesIn(unit.Wants);
+  const names = namesIn(unit.ConsistsOf).filter(
+    (name) => name.startsWith(instancePrefix) || wanted.includes(name),
+  );
+  return names.length === 0 ? [] : show(names, sandbox, context);
+}
+
+/** systemctl quotes names with a backslash. */
+function namesIn(list: string): string[] {
+  return (list.match(/[^\s"]+/g) ?? []).map((name) => name.replaceAll('\\\\', '\\'));
+}
+
+function isMissingPart(part: Unit, whole: Unit): boolean {
+  if (part.ActiveState !== 'inactive') return statusOf(part) === 'critical';
+  return namesIn(whole.Wants).includes(part.Id) && part.Type !== 'oneshot' && part.ConditionResult === 'yes';
+}
+
+function statusOf(unit: Unit): ResultStatus {
+  if (passingStates.has(unit.ActiveState)) return 'passing';
+  if (criticalStates.has(unit.ActiveState)) return 'critical';
+  if (waitsForRestart(unit)) return unit.Result === 'success' ? 'warning' : 'critical';
+  // systemd resets `Result` with each attempt to start.
+  return restartsOf(unit) >= restartsInLoopMin ? 'critical' : 'warning';
+}
+
+function waitsForRestart(unit: Unit): boolean {
+  return unit.SubState.includes('auto-restart');
+}
+
+function restartsOf(unit: Unit): number {
+  return Number(unit.NRestarts);
+}
+
+function describe(unit: Unit): string {
+  const facts = [`${unit.ActiveState} (${unit.SubState})`];
+  if (unit.LoadState !== 'loaded') facts.push(`unit file: ${unit.LoadState}`);
+  if (unit.Result !== '' && unit.Result !== 'success') facts.push(`result: ${unit.Result}`);
+  if (restartsOf(unit) > 0) facts.push(`restarts: ${unit.NRestarts}`);
+  return facts.join(', ');
 }

@@ -1,4 +1,4 @@
-/** Runs a program. As in Nagios and Consul, exit code 0 is passing, 1 is warning and the rest critical. */
+/** Runs a program. By default, as in Nagios and Consul, exit code 0 is passing, 1 is warning and the rest critical. */
 import type { SpawnResult } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
@@ -6,6 +6,7 @@ import { openFileErrors } from '../open-file-limits.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
 import type { Sandbox, SandboxResult } from '../script/sandbox.ts';
+import { isRefusedBySudo, restrictionAdvice } from '../script/script-advice.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical } from './check-type.ts';
 
@@ -16,7 +17,12 @@ export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
       const outputBytesMax = Math.max(context.outputBytesMax, perfdataBytesMax);
       const run = await sandbox.run(spec, { ...context, outputBytesMax });
       if (!run.ok) return critical(run.reason);
-      return resultOf(run, truncate(run.result, context.outputBytesMax), context.timeoutMs);
+      return resultOf(
+        run,
+        truncate(run.result, context.outputBytesMax),
+        context.timeoutMs,
+        spec.warningExitCodes,
+      );
     },
   };
 }
@@ -32,6 +38,7 @@ function resultOf(
   { result, argv, advice }: Extract<SandboxResult, { ok: true }>,
   output: string,
   timeoutMs: number,
+  warningExitCodes: readonly number[] | undefined,
 ): CheckResult {
   const { exitCode, signal, timedOut, startError, durationMs, outputBytes, leftProcesses = false } = result;
   if (startError !== undefined) {
@@ -42,18 +49,19 @@ function resultOf(
     return critical(`Timed out (${formatDuration(timeoutMs)}) running check\n\n${output}`, { details });
   }
   const text = output === '' && signal !== null ? `Killed by ${signal}` : output;
+  const whole = textOf(result.output);
   return {
-    status: exitStatus(exitCode),
-    output: [advice, text].filter((part) => part !== '').join('\n'),
-    metrics: parsePerfdata(textOf(result.output)),
+    status: exitCode === 1 && isRefusedBySudo(whole) ? 'critical' : exitStatus(exitCode, warningExitCodes),
+    output: [advice, text, restrictionAdvice(whole)].filter((part) => part !== '').join('\n'),
+    metrics: parsePerfdata(whole),
     details,
   };
 }
 
 /** `exitCode` null: the program was killed by a signal. */
-export function exitStatus(exitCode: number | null): ResultStatus {
+export function exitStatus(exitCode: number | null, warningExitCodes: readonly number[] = [1]): ResultStatus {
   if (exitCode === 0) return 'passing';
-  return exitCode === 1 ? 'warning' : 'critical';
+  return exitCode !== null && warningExitCodes.includes(exitCode) ? 'warning' : 'critical';
 }
 
 const startErrors: Readonly<Record<string, string>> = {

@@ -53,8 +53,8 @@ const subfolders = ['raft', 'events', 'snapshots', 'journal', 'local'] as const;
 type Subfolder = (typeof subfolders)[number];
 /** Emptied by `takeNewId`: votes and acknowledgements belong to the old node id. Events are the same on all servers. */
 const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
-/** Files that may exist in a directory that is not yet in use. */
-const ignoredNames = /^(meta\.json\.tmp|lost\+found)$/;
+/** Files that may exist in a directory that is not yet in use. It is also the home directory of the service's user, with `.ssh` and the like. */
+const ignoredNames = /^(meta\.json\.tmp|lost\+found|\..+)$/;
 
 export class DataFolder {
   /** This process has called `takeNewId`, so no other agent can have the node id. */

@@ -29,12 +29,12 @@ export function command(io: Io): Command {
   check.addCommand(runCommand(io));
   check.addCommand(
     withFormat(new Command('test'))
-      .description('Run a check from a configuration file, exactly as an agent would.')
+      .description('Run a check from a configuration file, without an agent.')
       .argument('<file[#id]>', 'file or directory, with the id of the check if it has several')
       .option('--repeat <n>', 'number of runs, one after the other', repeatCount, 1)
       .addHelpText(
         'after',
-        '\nScripts are executed. The exit code is 0 if the last result is passing, otherwise 1.',
+        '\nScripts are executed. The exit code is 0 if the last result is passing, otherwise 1.\nThe check runs as you, without the restrictions of the systemd service.\n`rollcall check run ID` runs it in the agent.',
       )
       .action((target: string, options: Options) => test(target, options, io)),
   );

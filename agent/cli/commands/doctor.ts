@@ -21,6 +21,10 @@ export function command(io: Io): Command {
   const agentFlags = withAgentFlags(new Command()).options.map((option) => option.attributeName());
   return withAgentFlags(withAgent(new Command()).optionsGroup('Options of an agent that is not running:'))
     .addHelpText('after', help)
+    .addHelpText(
+      'after',
+      '\nTests without a running agent do not have the restrictions of the systemd service.',
+    )
     .action(async (options: SharedOptions) => {
       const flags = Object.entries(options).filter(([name]) => agentFlags.includes(name));
       const diagnosis = await io.progress('Examining the host and its connections', () =>

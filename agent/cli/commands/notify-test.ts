@@ -37,6 +37,10 @@ export function testCommand(io: Io): Command {
     .description('Send a sample to a receiver and show its answer.')
     .argument('<receiver>', 'name of the receiver')
     .requiredOption('-c, --config <path>', 'configuration file or directory of a server; repeatable', collect)
+    .addHelpText(
+      'after',
+      '\nThe sample is sent by this command, without the restrictions of the systemd service.',
+    )
     .addOption(
       new Option('--severity <severity>', 'severity of the sample')
         .choices(['critical', 'warning', 'info'])

@@ -2,6 +2,7 @@
  * Expands `defaults`, `templates` (with `use` and `with`) and `for_each` into plain definitions before these
  * are validated. A definition that uses none of them is not changed, and `${…}` in it is plain text.
  */
+import { intervalKeys } from '../../../proto/schema/definitions/unused-keys.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
 import {
@@ -178,11 +179,8 @@ class Expansion {
     const defaults = valueAt(this.#tree, ['defaults', 'check']);
     if (defaults?.kind !== 'map') return check;
     const own = new Set([...check.entries.keys()].map(plain));
-    // TTL, alias and cron checks have no interval.
-    const timed = ['ttl', 'cron', 'aliasnode', 'aliasservice'].some((key) => own.has(key));
-    const missing = [...defaults.entries].filter(([key]) => {
-      return !own.has(plain(key)) && !(timed && plain(key) === 'interval');
-    });
+    const skipped = new Set([...own, ...unusedDefaults(own).map(plain)]);
+    const missing = [...defaults.entries].filter(([key]) => !skipped.has(plain(key)));
     const named = missing.map(([key, entry]) => {
       const at = { ...entry.value.at, path: ['defaults', 'check', key] };
       return [key, { ...entry, value: { ...entry.value, at } }] as const;
@@ -203,6 +201,14 @@ class Expansion {
     }
     return map(entries, service.at);
   }
+}
+
+/** The defaults that would be errors in a check with these keys: TTL, alias and cron checks have no interval. */
+function unusedDefaults(own: ReadonlySet<string>): readonly string[] {
+  const isLocalAlias = own.has('aliasservice') && !own.has('aliasnode');
+  if (own.has('ttl') || isLocalAlias) return ['interval', 'stale_after', ...intervalKeys];
+  if (own.has('cron')) return ['interval', ...intervalKeys];
+  return own.has('aliasnode') ? ['interval'] : [];
 }
 
 /** Definitions written for the HTTP API use CamelCase keys. */

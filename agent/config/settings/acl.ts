@@ -7,7 +7,7 @@ import { placeOfKey, type SourceObject, toPlain, valueAt } from '../sources/sour
 import { duration, toMs } from './value-types.ts';
 
 const token = {
-  schema: z.string().min(1).max(1_024),
+  schema: z.string().max(1_024),
   secret: true,
   convert: (given?: string) => given ?? '',
 } as const;
@@ -111,7 +111,8 @@ export const aclSettings = block('acl', 'Access control with tokens and policies
 export function checkAcl(tree: SourceObject, openHost: string | undefined, problems: Problems): void {
   const isOn = valueAt(tree, ['acl', 'enabled'])?.kind === 'scalar' && read(tree, 'enabled') === true;
   const path = ['acl'];
-  const isAsked = read(tree, 'default_policy') === 'deny' || valueAt(tree, ['acl', 'tokens']) !== undefined;
+  const hasToken = Object.values(read(tree, 'tokens') ?? {}).some((secret) => secret !== '');
+  const isAsked = read(tree, 'default_policy') === 'deny' || hasToken;
   if (!isOn && isAsked && read(tree, 'enabled') === undefined) {
     problems.error(
       placeOfKey(tree, path),

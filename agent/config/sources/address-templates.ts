@@ -8,13 +8,15 @@ import { compileRegex } from '../../../proto/filter/regex.ts';
 import { isPrivateIPv4 } from '../../../proto/text/address.ts';
 import type { Problems } from '../problems.ts';
 import type { HostAddress, HostFacts } from './host-addresses.ts';
-import { map, type Path, type SourceNode, type SourceObject, scalar } from './source-tree.ts';
+import { list, map, type Path, type SourceNode, type SourceObject, scalar } from './source-tree.ts';
 
 export interface TemplateOptions {
   readonly host: HostFacts;
   /** False if only some files are validated, perhaps on another host; a missing address is then a warning. */
   readonly complete: boolean;
 }
+
+const addressLists = new Set(['retry_join', 'start_join', 'recursors']);
 
 export function resolveAddressTemplates(
   settings: SourceObject,
@@ -31,6 +33,12 @@ export function resolveAddressTemplates(
   /** Null: the value cannot be used. */
   function resolve(node: SourceNode, path: Path): SourceNode | null {
     if (node.kind === 'map' && path[0] === 'addresses') return visit(node, path);
+    if (node.kind === 'list' && addressLists.has(String(path[0]))) {
+      return list(
+        node.items.flatMap((item, index) => resolveItem(item, [...path, index])),
+        node.at,
+      );
+    }
     if (node.kind !== 'scalar' || typeof node.value !== 'string' || !node.value.includes('{{')) return node;
     let isUsable = true;
     const text = node.value.replaceAll(/\{\{(.*?)\}\}/gs, (whole, expression: string) => {
@@ -41,6 +49,16 @@ export function resolveAddressTemplates(
       return '';
     });
     return isUsable ? scalar(text, node.at) : null;
+  }
+  /** A template with several addresses becomes several items. */
+  function resolveItem(item: SourceNode, path: Path): SourceNode[] {
+    const resolved = resolve(item, path);
+    if (resolved === null) return [];
+    if (resolved === item || resolved.kind !== 'scalar') return [resolved];
+    return String(resolved.value)
+      .trim()
+      .split(/\s+/)
+      .map((address) => scalar(address, item.at));
   }
   return visit(settings, []);
 }

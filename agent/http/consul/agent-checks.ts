@@ -72,8 +72,7 @@ async function list(
   const { facts, local, clock } = context;
   const { access } = request;
   const canRead = ({ serviceName }: { readonly serviceName: string }) =>
-    access.allows('node:read', facts.node) &&
-    (serviceName === '' || access.allows('service:read', serviceName));
+    serviceName === '' ? access.allows('node:read', facts.node) : access.allows('service:read', serviceName);
   const pending = context.config().pendingStatus;
   const checks = local
     .checks()

@@ -4,17 +4,26 @@ import { NetworkError, type Resolver } from '../../../proto/check-host.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { withinDeadline } from '../network/deadline.ts';
 import { networkError } from '../network/network-error.ts';
+import { hostLookup, type Lookup } from './lookup.ts';
 import { LookupError, NameServers } from './name-servers.ts';
 import { cachedFile, parseResolvConf } from './resolver-files.ts';
 
-export function hostResolver(resolvConfPath = '/etc/resolv.conf'): Resolver {
+/** `lookup` finds the addresses of a name server that is given by name. */
+export function hostResolver(resolvConfPath = '/etc/resolv.conf', lookup: Lookup = hostLookup()): Resolver {
   const resolvConf = cachedFile(resolvConfPath, parseResolvConf);
   return {
     async resolve(name, type, { server, ...limits }) {
       const timedOut = () => new NetworkError('ETIMEDOUT', `lookup ${name}: i/o timeout`);
       const work = async (signal: AbortSignal) => {
         const conf = await resolvConf();
-        const nameServers = new NameServers(server === null ? conf.servers : [server], conf.timeoutMs);
+        const servers =
+          server === null
+            ? conf.servers
+            : (await lookup(server.host, signal)).map(({ address }) => ({
+                host: address,
+                port: server.port,
+              }));
+        const nameServers = new NameServers(servers, conf.timeoutMs);
         const query = async (resolver: dns.promises.Resolver) =>
           ((await resolver.resolve(name, type)) as readonly DnsRecord[]).map(toText);
         return nameServers.query(name, query, signal);

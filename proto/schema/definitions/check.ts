@@ -8,6 +8,7 @@ import { type Decoded, type DecodeOptions, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
 import { duration, ignored, type Refuse } from './fields.ts';
 import { type DefinitionProblem, type ParsedDefinition, type Path, problem } from './problem.ts';
+import { consulTypeKeys, unusedKeys } from './unused-keys.ts';
 
 /** Consul raises a shorter interval silently; rollcall adds a warning. */
 const intervalMsMin = 1_000;
@@ -191,10 +192,14 @@ export function buildCheck(
   for (const key of Object.keys(raw)) {
     const common = Object.hasOwn(commonKeys, key);
     if (common || Object.hasOwn(schema.keys, key)) continue;
-    found.warnings.push(problem(place(key), vanity(key, raw, schema)));
+    const problems = isOwnTypeKey(key) ? found.errors : found.warnings;
+    problems.push(problem(place(key), whyUnused(key, raw, schema)));
   }
   // The schema of each type selects its own keys; the type of the list does not express that.
   const spec = (schema.spec as (raw: CheckInput, refuse: Refuse) => CheckSpec)(raw, refuse);
+  for (const [key, message] of unusedKeys(spec, isGiven(raw.cron))) {
+    if (isGiven(raw[key as keyof CheckInput])) refuse(key, message);
+  }
   const failuresBeforeCritical = Math.max(1, raw.failures_before_critical ?? 1);
   const failuresBeforeWarning = Math.max(1, raw.failures_before_warning ?? failuresBeforeCritical);
   if (failuresBeforeWarning > failuresBeforeCritical) {
@@ -245,8 +250,14 @@ export function isEmptyCheck(raw: CheckInput): boolean {
   return (
     raw.interval === undefined &&
     raw.ttl === undefined &&
+    raw.cron === undefined &&
+    !Object.keys(raw).some(isOwnTypeKey) &&
     !checkTypeSchemas.some((schema) => schema.chosenBy.some((key) => isGiven(raw[key as keyof CheckInput])))
   );
+}
+
+function isOwnTypeKey(key: string): boolean {
+  return Object.hasOwn(typeKeys, key) && !consulTypeKeys.has(key);
 }
 
 type AnyCheckType = (typeof checkTypeSchemas)[number];
@@ -282,7 +293,7 @@ function chooseType(
 }
 
 /** Why a key has no effect. If there are keys of several types, the first type applies, as in Consul. */
-function vanity(key: string, raw: CheckInput, schema: AnyCheckType): string {
+function whyUnused(key: string, raw: CheckInput, schema: AnyCheckType): string {
   if (Object.hasOwn(ignoredKeys, key)) return 'has no meaning here';
   const names = (each: AnyCheckType) => (each.chosenBy as readonly string[]).includes(key);
   if (isGiven(raw[key as keyof CheckInput]) && checkTypeSchemas.some(names)) {

@@ -1,5 +1,4 @@
 /** Check types that connect to a service over the network. */
-import { isIP } from 'node:net';
 import { z } from 'zod';
 import { isHost } from '../../text/address.ts';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
@@ -141,7 +140,7 @@ export const dns = checkTypeSchema({
       .enum(['A', 'AAAA', 'CNAME', 'MX', 'NS', 'PTR', 'SRV', 'TXT'])
       .optional()
       .describe('Record type; default: A.'),
-    dns_server: z.string().optional().describe("Server to ask, IP[:PORT]; default: the host's."),
+    dns_server: z.string().optional().describe("Server to ask, HOST[:PORT]; default: the host's."),
     dns_expect: z.array(z.string()).optional().describe('Answers that must all be there.'),
   },
   spec(raw, refuse) {
@@ -149,7 +148,6 @@ export const dns = checkTypeSchema({
     if (!isHost(name)) refuse('dns', `"${name}" is not a valid host name`);
     const server =
       (raw.dns_server ?? '') === '' ? null : endpointField('dns_server', raw.dns_server!, refuse, 53);
-    if (server !== null && isIP(server.host) === 0) refuse('dns_server', 'must be an IP address');
     return { name, recordType: raw.dns_type ?? 'A', server, expect: raw.dns_expect ?? [] };
   },
 });

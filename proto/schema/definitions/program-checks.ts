@@ -17,6 +17,10 @@ const killAfterMs = 2_000;
 const killAfterMsMax = 60_000;
 
 const args = z.array(z.string()).optional().describe('Program and arguments; no shell is involved.');
+const warningExitCodes = z
+  .array(z.int().min(1).max(255))
+  .optional()
+  .describe('Exit codes that are a warning; default: [1]. With [], every code except 0 is critical.');
 
 export const script = checkTypeSchema({
   type: 'script',
@@ -25,6 +29,7 @@ export const script = checkTypeSchema({
   timeoutMs: scriptTimeoutMs,
   keys: {
     args,
+    warning_exit_codes: warningExitCodes,
     cwd: z.string().optional().describe('Folder to run in; default: /.'),
     user: z
       .string()
@@ -49,6 +54,7 @@ export const script = checkTypeSchema({
     }
     return {
       args: raw.args ?? [],
+      ...(raw.warning_exit_codes !== undefined && { warningExitCodes: raw.warning_exit_codes }),
       cwd: raw.cwd ?? '/',
       user: raw.user ?? '',
       group: raw.group ?? '',
@@ -75,12 +81,17 @@ export const docker = checkTypeSchema({
   keys: {
     docker_container_id: z.string().optional().describe('Container in which the args are run.'),
     args,
+    warning_exit_codes: warningExitCodes,
     shell: z.string().optional().describe("Accepted for Consul's files; no effect."),
   },
   spec(raw, refuse) {
     if ((raw.args ?? []).length === 0)
       refuse('docker_container_id', 'needs args: what to run in the container');
-    return { container: raw.docker_container_id ?? '', args: raw.args ?? [] };
+    return {
+      container: raw.docker_container_id ?? '',
+      args: raw.args ?? [],
+      ...(raw.warning_exit_codes !== undefined && { warningExitCodes: raw.warning_exit_codes }),
+    };
   },
 });
 
@@ -90,7 +101,10 @@ export const osService = checkTypeSchema({
   timetable: 'required',
   timeoutMs: networkTimeoutMs,
   keys: {
-    os_service: z.string().optional().describe('Unit of systemd that has to be active.'),
+    os_service: z
+      .string()
+      .optional()
+      .describe('Unit of systemd that has to be active, with its instances, and must not keep restarting.'),
   },
   spec(raw, refuse) {
     const unit = raw.os_service ?? '';

@@ -145,6 +145,9 @@ export function parseServiceDefinition(
   }
   const dependsOn = dependenciesOf(raw.depends_on, refuse);
   const checks = buildChecks(raw, { id, name, dependsOn }, decoded, found);
+  if (dependsOn.length > 0 && checks.length === 0 && found.errors.length === 0) {
+    refuse('depends_on', 'has no effect: it applies to the checks inside this service, and there are none');
+  }
   if (found.errors.length > 0) return { ok: false, errors: found.errors };
   return {
     ok: true,

@@ -1,6 +1,9 @@
 /** The rights that `catalog.write` needs. */
 import type { ParamsOf } from '../../../proto/rpc.ts';
+import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import type { CatalogCommand, WireBody } from '../../../proto/schema/command.ts';
 import { hasReservedId } from '../../catalog/reserved-writes.ts';
+import { sameTexts } from '../../fsm/commands/nodes.ts';
 import type { MethodRequest } from '../method.ts';
 
 /** What a registration replaces needs the right too. Throws PERMISSION_DENIED. */
@@ -17,7 +20,12 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
     case 'catalog.register': {
       const { node, service, checks } = body;
       if (hasReservedId(body)) access.require('node:write', node.name);
-      if (!node.skipUpdate || catalog.node(node.name) === undefined) access.require('node:write', node.name);
+      const row = catalog.node(node.name);
+      // Without `node:read`, the answer must not confirm a guess of the node's address or metadata.
+      const keepsNode =
+        row !== undefined &&
+        (node.skipUpdate || (access.allows('node:read', node.name) && isUnchanged(row, node)));
+      if (!keepsNode) access.require('node:write', node.name);
       const renamed = node.id === '' ? undefined : catalog.nodeById(node.id);
       if (renamed !== undefined && renamed.name !== node.name) access.require('node:write', renamed.name);
       if (service !== null) {
@@ -43,4 +51,19 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
     default:
       access.require('operator:write');
   }
+}
+
+/** A caller without `node:write` must not undo a change of the node that is committed between the check of its rights and its command. */
+export function limitedToRights(body: CatalogCommand, caller: MethodRequest['caller']): CatalogCommand {
+  if (body.kind !== 'catalog.register' || caller.access().allows('node:write', body.node.name)) return body;
+  return { ...body, node: { ...body.node, skipUpdate: true } };
+}
+
+function isUnchanged(row: NodeRow, node: WireBody<'catalog.register'>['node']): boolean {
+  return (
+    (node.id === '' || node.id === row.id) &&
+    node.address === row.address &&
+    sameTexts(node.taggedAddresses ?? {}, row.taggedAddresses ?? {}) &&
+    sameTexts(node.meta ?? {}, row.meta ?? {})
+  );
 }

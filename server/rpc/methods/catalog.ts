@@ -3,7 +3,7 @@ import { refuseReservedWrite } from '../../catalog/reserved-writes.ts';
 import { catalogRead } from '../../reads/catalog.ts';
 import { defineMethods } from '../method.ts';
 import { indexesMethod, queryMethod } from '../read-methods.ts';
-import { requireWrite } from './catalog-access.ts';
+import { limitedToRights, requireWrite } from './catalog-access.ts';
 
 /** Maximum bytes of one registration, as Consul's limit for a value. */
 const writeBytesMax = 512 * 1024;
@@ -15,9 +15,13 @@ export const catalogMethods = defineMethods(catalogRpc, {
     access: requireWrite,
     runsOn: 'leader',
     idempotency: ({ idempotencyKey }) => (idempotencyKey === null ? 'notIdempotent' : 'idempotent'),
-    handle: async ({ body, idempotencyKey }, { consensus }) => {
+    handle: async ({ body, idempotencyKey }, { consensus, caller }) => {
       refuseReservedWrite(body, consensus.fsm.state.catalog);
-      const { index, offset } = await consensus.raftNode.propose(body, idempotencyKey, writeBytesMax);
+      const { index, offset } = await consensus.raftNode.propose(
+        limitedToRights(body, caller),
+        idempotencyKey,
+        writeBytesMax,
+      );
       return { index, offset };
     },
   },

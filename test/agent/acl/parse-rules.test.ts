@@ -43,3 +43,9 @@ test.each([
   expect(() => parseRules(text)).toThrow(`Failed to parse ACL rules: At ${at}: `);
   expect(() => parseRules(text)).toThrow(message);
 });
+
+test.each(['namespace_prefix', 'partition'])('the error for a %s block says what to do', (key) => {
+  expect(() => parseRules(`${key} "" { service_prefix "" { policy = "read" } }`)).toThrow(
+    'move the rules out of',
+  );
+});

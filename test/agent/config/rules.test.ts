@@ -109,3 +109,12 @@ test('enable_script_checks warns about who can run programs', () => {
     expect.stringContaining('every client that can connect to 10.0.0.5 can read and change everything'),
   ]);
 });
+
+test('settings of rollcall are errors where they have no effect', () => {
+  expect(
+    apply({ data_dir: '/d', event_log: { max_age: '1h' }, addresses: { read_only: '::' } }).problems,
+  ).toEqual([
+    'f: error: event_log.max_age: has no effect on a client agent: set it on the servers',
+    'f: error: addresses.read_only: has no effect without a port: set ports.read_only',
+  ]);
+});

@@ -64,3 +64,10 @@ test('a mount that covers another one at the same place counts', () => {
   const covered = `${mountinfo({ '/data': 'rw xfs ro' })}\n${mountinfo({ '/data': 'rw xfs rw' })}`;
   expect(mountProblem('/data', covered, '')).toBeNull();
 });
+
+test('the read-only mounts of a systemd service do not hide a file system that became read-only', () => {
+  const own = mountinfo({ '/data': 'ro xfs ro' });
+  expect(mountProblem('/data', own, '', mountinfo({ '/data': 'rw xfs ro' }))).toMatch(/has become read-only/);
+  const otherDevice = mountinfo({ '/': 'rw ext4 rw', '/data': 'rw xfs ro' });
+  expect(mountProblem('/data', own, '', otherDevice)).toBeNull();
+});

@@ -22,13 +22,7 @@ function program(name: string, script: string): void {
 
 program(
   'systemctl',
-  `[ "$1 $2" = "is-active --" ] || exit 9
-   case "$3" in
-     nginx.service) echo active; exit 0;;
-     slow.service) echo activating; exit 3;;
-     lost.service) echo 'System has not been booted with systemd'; exit 1;;
-     *) echo inactive; exit 3;;
-   esac`,
+  `[ "$1 $3" = "show --" ] || exit 9; shift 3; for unit; do cat "${folder}/$unit.unit"; echo; done`,
 );
 program(
   'ping',
@@ -40,17 +34,81 @@ program(
    esac`,
 );
 
-test.each([
-  ['nginx.service', 'passing', 'Service nginx.service: active'],
-  ['lost.service', 'warning', 'Service lost.service: System has not been booted with systemd'],
-  ['slow.service', 'warning', 'Service slow.service: activating'],
-  ['gone.service', 'critical', 'Service gone.service: inactive'],
-])('os_service: %s is %s', async (unit, status, output) => {
+const clock = { nowMs: () => 0 };
+
+/** Sets what `systemctl show` prints, in the format of systemd 252. */
+function setUnit(name: string, state: string, more: object = {}): void {
+  const [ActiveState, SubState] = state.split('/');
+  const all = {
+    Id: name,
+    LoadState: 'loaded',
+    ActiveState,
+    SubState,
+    Result: 'success',
+    ConditionResult: 'yes',
+    ...more,
+  };
+  writeFileSync(
+    path.join(folder, `${name}.unit`),
+    Object.entries(all)
+      .map(([key, value]) => `${key}=${value}\n`)
+      .join(''),
+  );
+}
+
+function unitCheck(unit: string) {
   const { spec } = define({ os_service: unit, interval: '10s' });
-  expect(await osServiceCheck(sandbox).run(spec as SpecOf<'os_service'>, context())).toMatchObject({
-    status,
-    output,
+  const checkType = osServiceCheck(sandbox, clock);
+  return () => checkType.run(spec as SpecOf<'os_service'>, context());
+}
+
+test.each([
+  ['active/running', {}, 'passing', 'active (running)'],
+  ['active/exited', {}, 'passing', 'active (exited)'],
+  ['activating/start', {}, 'warning', 'activating (start)'],
+  ['activating/start', { NRestarts: 46 }, 'critical', 'activating (start), restarts: 46'],
+  ['activating/auto-restart', {}, 'warning', 'activating (auto-restart)'],
+  [
+    'activating/auto-restart',
+    { Result: 'exit-code' },
+    'critical',
+    'activating (auto-restart), result: exit-code',
+  ],
+  ['inactive/dead', { LoadState: 'not-found' }, 'critical', 'inactive (dead), unit file: not-found'],
+])('os_service: %s with %j is %s', async (state, more, status, text) => {
+  setUnit('web.service', state, more);
+  expect(await unitCheck('web.service')()).toEqual({ status, output: `Service web.service: ${text}` });
+});
+
+test('os_service: an error of systemctl is a warning with its text', async () => {
+  writeFileSync(path.join(folder, 'lost.unit'), 'System has not been booted with systemd');
+  expect(await unitCheck('lost')()).toEqual({
+    status: 'warning',
+    output: 'Service lost: System has not been booted with systemd',
   });
+});
+
+test.each([
+  ['active/running', true, 'passing'],
+  ['failed/failed', false, 'critical'],
+  ['inactive/dead', true, 'critical'],
+  ['inactive/dead', false, 'passing'],
+])(
+  'os_service: postfix of Debian 12 with an instance that is %s (enabled: %s) is %s',
+  async (state, isEnabled, status) => {
+    const instance = 'postfix@-.service';
+    setUnit('postfix.service', 'active/exited', { ConsistsOf: instance, Wants: isEnabled ? instance : '' });
+    setUnit(instance, state);
+    expect(await unitCheck('postfix.service')()).toMatchObject({ status });
+  },
+);
+
+test('os_service: a unit that is always seen running is critical when it keeps restarting', async () => {
+  const run = unitCheck('loop.service');
+  setUnit('loop.service', 'active/running', { NRestarts: 40 });
+  expect(await run()).toMatchObject({ status: 'passing' });
+  setUnit('loop.service', 'active/running', { NRestarts: 43 });
+  expect(await run()).toMatchObject({ status: 'critical' });
 });
 
 test.each([
@@ -78,7 +136,7 @@ test('icmp and os_service checks name the missing program', async () => {
     ),
   });
   const unit = define({ os_service: 'x', interval: '10s' }).spec as SpecOf<'os_service'>;
-  expect(await osServiceCheck(bare).run(unit, context())).toMatchObject({
+  expect(await osServiceCheck(bare, clock).run(unit, context())).toMatchObject({
     status: 'warning',
     output: expect.stringContaining('need systemctl'),
   });

@@ -68,3 +68,28 @@ test('a program that other users can modify is not run', async () => {
   });
   rmSync(folder, { recursive: true });
 });
+
+test.each([
+  [0, [], 'passing'],
+  [1, [], 'critical'],
+  [3, [1, 3], 'warning'],
+])('exit code %i with warning_exit_codes %j is %s', async (code, codes, status) => {
+  expect(await run(`exit ${code}`, { warning_exit_codes: codes })).toMatchObject({ status });
+});
+
+test.each([
+  ['sudo: a password is required', 'critical', 'password'],
+  ['sudo: The "no new privileges" flag is set', 'critical', 'drop-in'],
+  ['sudo: unable to resolve host web-1', 'warning', 'web-1'],
+  ['touch: /srv/x: Read-only file system', 'warning', 'ReadWritePaths'],
+])('exit code 1 with the message %s (sudo 1.9.13, coreutils 9.1) is %s', async (message, status, text) => {
+  expect(await run(`echo '${message}' >&2; exit 1`)).toMatchObject({
+    status,
+    output: expect.stringContaining(text),
+  });
+});
+
+test('performance data after a tree of results, as in Monitoring Plugins 3.0.3, is parsed', async () => {
+  const result = await run(`printf '%s\\n' '[OK] - ok=1' '\t\\_[OK] - 127.0.0.1' "|'127.0.0.1rta'=0.5s;;;"`);
+  expect(result.metrics).toMatchObject([{ name: '127.0.0.1rta', value: 0.5 }]);
+});

@@ -608,3 +608,22 @@ test.each(recorded.entries.map((entry) => [entry.name, entry] as const))('as rec
   expect(parsed.ok).toBe(entry.status === 200 || ours);
   if (!parsed.ok) expect(parsed.errors[0]!.consul).toBe(entry.text);
 });
+
+test.each([
+  ['cron', { ttl: '10s', cron: '0 3 * * 1-5' }],
+  ['stale_after', { alias_service: 'web', stale_after: 2 }],
+  ['timezone', { tcp: 'a:1', interval: '1s', timezone: 'UTC' }],
+  ['retry_interval', { tcp: 'a:1', cron: '* * * * *', retry_interval: '1s' }],
+  ['tls_ca_file', { tcp: 'a:1', interval: '1s', tls_ca_file: '/ca.pem' }],
+  ['assert', { tls: 'a:1', interval: '1s', assert: { status: 200 } }],
+  ['disk', { tcp: 'a:1', interval: '1s', disk: '/' }],
+])('%s is an error where it has no effect: %j', (key, keys) => {
+  expect(errors({ name: 'n', ...keys })).toEqual([expect.stringMatching(`^${key}: has no `)]);
+});
+
+test.each([{ check: { assert: { status: 200 } } }, { depends_on: [{ node: 'db' }] }])(
+  'a service does not silently drop %j',
+  (keys) => {
+    expect(parseServiceDefinition({ name: 'web', ...keys }).ok).toBe(false);
+  },
+);

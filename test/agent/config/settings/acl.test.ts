@@ -57,3 +57,17 @@ test('`config explain` hides the tokens', async () => {
   const { tree } = await load('acl: {enabled: true, tokens: {agent: very-secret}}');
   expect(JSON.stringify(explain(tree))).not.toContain('very-secret');
 });
+
+test('an empty token is no token', async () => {
+  const { config, messages } = await load('acl: {tokens: {agent: ""}}');
+  expect(messages).toEqual([]);
+  expect(config?.aclTokens.agent).toBe('');
+});
+
+test('other empty strings that Consul 1.8.7 accepts are not set either', async () => {
+  const { config, messages } = await load(
+    '{encrypt: "", node_id: "", node_name: "", alt_domain: "", ca_file: ""}',
+  );
+  expect(messages).toEqual([]);
+  expect(config?.encrypt).toBeNull();
+});

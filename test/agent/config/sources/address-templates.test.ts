@@ -63,3 +63,10 @@ test.each([
   // The file may be for another host.
   expect(resolve({ bind_addr: template }, false).problems).toEqual([expect.stringContaining('warning')]);
 });
+
+test.each(['retry_join', 'start_join', 'recursors'])('templates in the list %s are applied', (key) => {
+  const items = ['{{ GetPrivateIP }}:1', 'other', '{{ GetPrivateInterfaces | join "address" " " }}'];
+  expect(resolve({ [key]: items }).resolved).toEqual({
+    [key]: ['10.1.2.3:1', 'other', '10.1.2.3', '172.17.0.1'],
+  });
+});

@@ -145,6 +145,26 @@ describe('tokens with few rights', () => {
     expect(text).toContain(`lacks permission 'node:write' on "router"`);
   });
 
+  test('the token of a service reads its local checks without a node rule', async () => {
+    const token = await tokenWith('cart', 'service "cart" { policy = "write" }');
+    await ask('PUT', '/v1/agent/service/register', { Name: 'cart', Check: { TTL: '1m' } }, token);
+    const { text } = await ask('GET', '/v1/agent/checks', undefined, token);
+    expect(Object.keys(JSON.parse(text))).toEqual(['service:cart']);
+  });
+
+  test('a registration needs node:write only if it changes the node', async () => {
+    const token = await tokenWith('nfs', 'service "nfs" { policy = "write" } node "nas" { policy = "read" }');
+    const node = { Node: 'nas', Address: '192.0.2.1' };
+    const register = async (more: object) =>
+      (await ask('PUT', '/v1/catalog/register', { ...node, Service: { Service: 'nfs' }, ...more }, token))
+        .status;
+    expect(await register({})).toBe(403);
+    await ask('PUT', '/v1/catalog/register', node, secret);
+    expect(await register({})).toBe(200);
+    expect(await register({ Address: '192.0.2.2' })).toBe(403);
+    expect(await register({ NodeMeta: { rack: '1' } })).toBe(403);
+  });
+
   test('the token of a service cannot replace a check of the node by using its id', async () => {
     const token = await tokenWith('till', 'service "till" { policy = "write" }');
     const bodies = {

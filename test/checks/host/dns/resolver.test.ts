@@ -32,3 +32,8 @@ test('an abort cancels the query', async () => {
     resolver.resolve('web.test', 'A', { ...by(port), signal: abort.signal }),
   ).rejects.toMatchObject({ name: 'NetworkError' });
 });
+
+test('the name server may be given by name', async () => {
+  const server = { host: 'localhost', port: await dnsServer() };
+  expect(await resolver.resolve('web.test', 'A', { server, timeoutMs: 20_000 })).toEqual(['192.0.2.7']);
+});

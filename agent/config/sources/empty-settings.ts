@@ -1,0 +1,17 @@
+/** Generated files for Consul often have "" for a setting that is not used. */
+import { type Path, type SourceObject, valueAt, without } from './source-tree.ts';
+
+const tlsFileKeys = ['ca_file', 'ca_path', 'cert_file', 'key_file'];
+const optional: readonly Path[] = [
+  ...['encrypt', 'node_id', 'node_name', 'alt_domain'].map((key) => [key]),
+  ...['defaults', 'internal_rpc', 'https'].flatMap((block) => tlsFileKeys.map((key) => ['tls', block, key])),
+];
+
+/** Call it before references are resolved: an empty variable or file must not turn encryption off. */
+export function withoutEmptySettings(settings: SourceObject): SourceObject {
+  const empty = optional.filter((path) => {
+    const found = valueAt(settings, path);
+    return found?.kind === 'scalar' && found.value === '';
+  });
+  return empty.length === 0 ? settings : without(settings, empty);
+}
