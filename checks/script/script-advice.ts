@@ -54,9 +54,10 @@ async function exists(path: string, facts: AdviceFacts): Promise<boolean> {
   );
 }
 
-/** True if `sudo` did not run its command. It then exits with 1, like a plugin with a warning. */
-export function isRefusedBySudo(output: string): boolean {
-  return sudoRefusal.test(output);
+/** True if the exit code hides that nothing was checked: `sudo` exits with 1 when it refuses, check_log 2.3.3 with 0 when it cannot write. */
+export function hasCheckedNothing(exitCode: number | null, output: string): boolean {
+  if (exitCode === 1) return sudoRefusal.test(output);
+  return exitCode === 0 && /check_log: .{1,4096}: (?:Read-only file system|Permission denied)$/m.test(output);
 }
 
 /** One line about the restriction of the systemd service that may have caused this output, or ''. */
@@ -64,7 +65,8 @@ export function restrictionAdvice(output: string): string {
   if (output.includes('"no new privileges"')) {
     return "rollcall's systemd service does not allow sudo without a drop-in (docs/install.md, Scripts with sudo)";
   }
-  return output.includes(': Read-only file system')
+  // sudo works without its own files in /run.
+  return /^(?!sudo: ).*: Read-only file system/m.test(output)
     ? "under rollcall's systemd service, scripts can write only to /tmp, /var/tmp and the data directory: add other folders to ReadWritePaths"
     : '';
 }

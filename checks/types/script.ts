@@ -6,7 +6,7 @@ import { openFileErrors } from '../open-file-limits.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
 import type { Sandbox, SandboxResult } from '../script/sandbox.ts';
-import { isRefusedBySudo, restrictionAdvice } from '../script/script-advice.ts';
+import { hasCheckedNothing, restrictionAdvice } from '../script/script-advice.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical } from './check-type.ts';
 
@@ -51,7 +51,7 @@ function resultOf(
   const text = output === '' && signal !== null ? `Killed by ${signal}` : output;
   const whole = textOf(result.output);
   return {
-    status: exitCode === 1 && isRefusedBySudo(whole) ? 'critical' : exitStatus(exitCode, warningExitCodes),
+    status: hasCheckedNothing(exitCode, whole) ? 'critical' : exitStatus(exitCode, warningExitCodes),
     output: [advice, text, restrictionAdvice(whole)].filter((part) => part !== '').join('\n'),
     metrics: parsePerfdata(whole),
     details,

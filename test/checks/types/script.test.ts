@@ -93,3 +93,8 @@ test('performance data after a tree of results, as in Monitoring Plugins 3.0.3, 
   const result = await run(`printf '%s\\n' '[OK] - ok=1' '\t\\_[OK] - 127.0.0.1' "|'127.0.0.1rta'=0.5s;;;"`);
   expect(result.metrics).toMatchObject([{ name: '127.0.0.1rta', value: 0.5 }]);
 });
+
+test('check_log 2.3.3 does not pass when it cannot save its state', async () => {
+  const message = '/usr/lib/nagios/plugins/check_log: 190: cannot create /srv/old: Read-only file system';
+  expect(await run(`echo '${message}' >&2`)).toMatchObject({ status: 'critical' });
+});

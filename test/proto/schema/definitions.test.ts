@@ -313,7 +313,6 @@ test.each([
   [{ tls: 'x:443', warning: 7, critical: 30 }, 'warning: must not be below critical (30)'],
   [{ file_age: '/x' }, 'file_age: needs a limit: warning or critical'],
   [{ docker_container_id: 'x' }, 'docker_container_id: needs args: what to run in the container'],
-  [{ dns: 'a.test', dns_server: 'ns.test' }, 'dns_server: must be an IP address'],
   [
     { http: 'http://x/', assert: { latency: { warning: '2s', critical: '1s' } } },
     'assert.latency.warning: must not be above critical (1s)',
@@ -627,3 +626,7 @@ test.each([{ check: { assert: { status: 200 } } }, { depends_on: [{ node: 'db' }
     expect(parseServiceDefinition({ name: 'web', ...keys }).ok).toBe(false);
   },
 );
+
+test('dns_server may be a host name', () => {
+  expect(errors({ name: 'n', interval: '10s', dns: 'a.test', dns_server: 'ns.test' })).toEqual([]);
+});

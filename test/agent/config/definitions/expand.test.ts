@@ -130,3 +130,11 @@ services:
     'a.yaml:17:11: error: services[0].use: the template "page" makes no service',
   ]);
 });
+
+test('a default is left out where it would be an error', () => {
+  const { checks } = expand(`
+defaults: {check: {retry_interval: 1s, stale_after: 2}}
+checks: [{ttl: 1h}, {alias_service: web}, {cron: "0 3 * * *"}]
+`);
+  expect(checks).toEqual([{ ttl: '1h' }, { alias_service: 'web' }, { cron: '0 3 * * *', stale_after: 2 }]);
+});
