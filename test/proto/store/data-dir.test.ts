@@ -210,7 +210,6 @@ test('a changed digit of the node id does not make the host another node', async
 
 test('hidden files of a home directory do not prevent the first start', async () => {
   const disk = newDisk();
-  await disk.makeFolder(path);
   await put(disk, '.freeipmi');
   expect((await open(disk)).meta.clusterId).toBeNull();
 });
