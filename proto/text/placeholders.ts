@@ -27,14 +27,18 @@ function isKnown(name: string, names: Names): boolean {
   );
 }
 
+/** The text must be valid. */
+export function replacePlaceholders(text: string, read: (name: string) => string): string {
+  return text.replace(marks, (mark, name: string) => (mark.startsWith('$$') ? mark.slice(1) : read(name)));
+}
+
 /** A line in which all placeholders are empty is left out. The text must be valid. */
 export function fillPlaceholders(text: string, read: (name: string) => string): string {
   return text
     .split('\n')
     .flatMap((line) => {
       let [placeholders, filled] = [0, 0];
-      const result = line.replace(marks, (mark, name: string) => {
-        if (mark.startsWith('$$')) return mark.slice(1);
+      const result = replacePlaceholders(line, (name) => {
         const value = read(name);
         placeholders++;
         if (value !== '') filled++;

@@ -69,10 +69,14 @@ export interface Notification {
   readonly note?: string;
   /** Lines about the cause, or about what still fails. */
   readonly context?: string;
+  /** With `partly_resolved`: what still fails. */
+  readonly open?: Pick<Notification, 'title' | 'text' | 'severity' | 'alerts' | 'total'>;
   /** Address of the page about it; '' if `page_url` is not set. */
   readonly url: string;
   /** Address that acknowledges the incident; '' if `page_url` is not set or there is nothing to acknowledge. */
   readonly ackUrl: string;
+  /** Mail addresses that have got it in earlier attempts. */
+  readonly accepted?: readonly string[];
 }
 
 /** Maximum number of alerts that a notification lists. */

@@ -41,7 +41,13 @@ const warningIntervalMs = 600_000;
 /** An idle run also makes passes, so that one that hangs can be told from it. */
 const waitMsMax = 10_000;
 /** Receivers that people read: more than this number of messages at once would not help them. */
-const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set(['slack', 'email', 'ntfy']);
+const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set([
+  'slack',
+  'email',
+  'ntfy',
+  'telegram',
+  'teams',
+]);
 const waitingForPeopleMax = 50;
 const waitingForProgramsMax = 10_000;
 /** How long a reload waits for notifications that are being sent. */

@@ -8,6 +8,7 @@ import type { ServerId } from '../../proto/raft.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import type { DeliveryResult, Notification, Receiver } from '../notify/notification.ts';
+import { PartialDeliveries } from './partial-deliveries.ts';
 import type { ProgressProbes } from './progress-probes.ts';
 import { relayMsMax } from './relay.ts';
 
@@ -33,12 +34,14 @@ const transitMs = 3_000;
 export class Delivery {
   readonly #leader: LeaderContext;
   readonly #probes: ProgressProbes;
+  readonly #partial: PartialDeliveries;
   /** By receiver, from its first attempt on. */
   readonly #health = new Map<string, ReceiverHealth>();
 
   constructor(leader: LeaderContext, probes: ProgressProbes) {
     this.#leader = leader;
     this.#probes = probes;
+    this.#partial = new PartialDeliveries(leader.clock);
   }
 
   get health(): ReadonlyMap<string, Readonly<ReceiverHealth>> {
@@ -67,11 +70,16 @@ export class Delivery {
       const result = await (sender === id
         ? local.send(notification, signal)
         : this.#relay(sender, config, notification, signal));
-      if (result.kind === 'delivered') this.#reset(config.name, sender);
+      // Greylisting expects the next attempt from the same address.
+      const isPartial = result.kind === 'retry' && result.accepted !== undefined;
+      if (result.kind === 'delivered' || isPartial) this.#reset(config.name, sender);
       else this.#noteFailure(health, sender, result);
       return result;
     };
-    return { ...local, send };
+    return {
+      ...local,
+      send: (notification, signal) => this.#partial.attempt(notification, (rest) => send(rest, signal)),
+    };
   }
 
   #reset(receiver: string, sender: ServerId): ReceiverHealth {

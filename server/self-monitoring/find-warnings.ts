@@ -6,6 +6,7 @@ import { memberWithId } from '../gossip-view.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { failureTolerance } from '../leader/server-health.ts';
 import type { NotifyTask } from '../notify/notify-task.ts';
+import { findDifferences } from './config-differences.ts';
 import type { Delivery } from './delivery.ts';
 import type { ProbeResult, ProgressProbes } from './progress-probes.ts';
 
@@ -34,6 +35,7 @@ export function findWarnings(context: MonitorContext): WarningDraft[] {
     ]),
     ...names.map((name) => deliveryWarning(context, name, names)),
     notifyWarning(context),
+    ...configWarnings(context),
   ].filter((warning) => warning !== null);
 }
 
@@ -94,6 +96,20 @@ function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | n
   if (notifyTask.stalledMs < notifyStuckMs) return null;
   const output = `The leader ${draft.node} records failures but does not notify them. See its log, and run \`rollcall operator raft transfer-leader\`.`;
   return { ...draft, output };
+}
+
+function configWarnings({ leader, probes }: MonitorContext): WarningDraft[] {
+  const results = [...probes.results];
+  const differences = findDifferences(
+    new Map(results.flatMap(([id, { notify }]) => (notify === null ? [] : [[id, notify]]))),
+  );
+  return results.flatMap(([id, { notify }]) => {
+    const { isOpen, ...draft } = draftOf(leader, 'config', id, id);
+    const difference = differences.get(id);
+    if (difference === undefined) return isOpen && notify === null ? [{ ...draft, output: '' }] : [];
+    const output = `Server ${draft.node} ${difference}. Give all servers the same \`notify\` and run \`rollcall reload\` on each.`;
+    return [{ ...draft, output }];
+  });
 }
 
 function draftOf(

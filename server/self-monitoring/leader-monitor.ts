@@ -27,6 +27,10 @@ export function startLeaderMonitor(
   const delivery = new Delivery(leader, probes);
   const sender = new WarningSender(leader, delivery, signal);
   const context = { leader, probes, delivery, notifyTask };
+  // The log of a leader that notifies nobody must say why.
+  for (const { kind, output } of openWarnings(leader.state())) {
+    if (kind === 'config') leader.logger.warn(output);
+  }
   void probes.run(signal);
   void sendHeartbeats(leader, () => probes.hasProgress && canNotify(context), signal);
   void every({ clock: leader.clock, signal, intervalMs }, async () => {
@@ -41,8 +45,10 @@ export function startLeaderMonitor(
 
 async function recordWarnings(leader: LeaderContext, found: readonly WarningDraft[]): Promise<void> {
   const { state, propose, logger } = leader;
-  for (const { kind, subject, offset } of openWarnings(state())) {
-    if (found.some((each) => each.kind === kind && each.subject === subject)) continue;
+  for (const { kind, subject, offset, output } of openWarnings(state())) {
+    const current = found.find((each) => each.kind === kind && each.subject === subject);
+    const isOtherDifference = kind === 'config' && current?.output !== '' && current?.output !== output;
+    if (current !== undefined && !isOtherDifference) continue;
     await propose({ kind: 'warning.end', v: 1, offset });
   }
   for (const warning of found) {

@@ -10,6 +10,7 @@
 import { isExpected } from '../../proto/errors.ts';
 import type { DiskSpace } from '../../proto/host.ts';
 import type { ServerId } from '../../proto/raft.ts';
+import type { NotifyDigests } from '../../proto/schema/rpc/self-monitoring.ts';
 import { every } from '../../proto/tasks.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { diskTimeoutMs } from './disk-probe.ts';
@@ -22,6 +23,8 @@ export interface ProbeResult {
   /** Successful probes in a row. */
   readonly successes: number;
   readonly space: DiskSpace | null;
+  /** From its last answer; null if it has not answered in this term. */
+  readonly notify: NotifyDigests | null;
   /** Its monotonic clock minus that of the leader. */
   readonly clockOffsetMs: number;
 }
@@ -91,13 +94,13 @@ export class ProgressProbes {
     const { id, clock, rpc, probeSelf } = this.#leader;
     const params = { padding, period };
     try {
-      const { problem, space, nowMs } = await (voter === id
+      const { problem, space, notify, nowMs } = await (voter === id
         ? probeSelf(params)
         : rpc(voter).call('server.probe', params, { timeoutMs }));
-      return { problem, space, clockOffsetMs: nowMs - clock.nowMs() };
+      return { problem, space, notify, clockOffsetMs: nowMs - clock.nowMs() };
     } catch (error) {
       if (!isExpected(error)) throw error;
-      return { problem: 'it does not answer the leader', space: null, clockOffsetMs: 0 };
+      return { problem: 'it does not answer the leader', space: null, notify: null, clockOffsetMs: 0 };
     }
   }
 }
@@ -106,5 +109,10 @@ type Answer = Omit<ProbeResult, 'failingMs' | 'successes'>;
 
 function nextResult(before: ProbeResult | undefined, answer: Answer, elapsedMs: number): ProbeResult {
   const successes = answer.problem === '' ? (before?.successes ?? 0) + 1 : 0;
-  return { ...answer, successes, failingMs: successes >= 2 ? 0 : (before?.failingMs ?? 0) + elapsedMs };
+  return {
+    ...answer,
+    notify: answer.notify ?? before?.notify ?? null,
+    successes,
+    failingMs: successes >= 2 ? 0 : (before?.failingMs ?? 0) + elapsedMs,
+  };
 }

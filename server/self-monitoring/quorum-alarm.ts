@@ -16,6 +16,7 @@ import type { GossipView } from '../gossip-view.ts';
 import type { NotifyPorts } from '../notify/notify-task.ts';
 import type { Notice } from '../notify/records.ts';
 import { notificationOf } from '../notify/text/render.ts';
+import { PartialDeliveries } from './partial-deliveries.ts';
 import type { SentAlarms } from './sent-alarms.ts';
 
 export interface QuorumAlarmOptions {
@@ -44,6 +45,9 @@ const exitMsMax = 2_500;
 export class QuorumAlarm {
   readonly #options: QuorumAlarmOptions;
   readonly #saved: SentAlarms;
+  readonly #partial: PartialDeliveries;
+  /** Receivers of which only some recipients have got `quorum_lost`. They need its end too. */
+  readonly #partlyNotified = new Set<string>();
   readonly #stopped = new AbortController();
   #progress: { readonly period: string; readonly atMs: number } | null = null;
   #stalledMs = 0;
@@ -61,6 +65,7 @@ export class QuorumAlarm {
   constructor(options: QuorumAlarmOptions, saved: SentAlarms) {
     this.#saved = saved;
     this.#options = options;
+    this.#partial = new PartialDeliveries(options.clock);
   }
 
   start(): void {
@@ -126,6 +131,8 @@ export class QuorumAlarm {
       // A server that has just started does not know yet whether the quorum is back.
       if (this.#progress === null || this.#isExiting) return;
       this.#notifiedByOthers.clear();
+      for (const name of this.#partlyNotified) this.#notified.add(name);
+      this.#partlyNotified.clear();
       for (const name of this.#notified) void this.#send(name, 'quorum_back');
       if (this.#sending.size === 0) this.#loss = null;
     } else if (this.#stalledMs >= alarmAfterMs + turnMs * others.filter((other) => other < id).length) {
@@ -243,7 +250,11 @@ export class QuorumAlarm {
     };
     const notice = kind === 'quorum_lost' ? { ...common, number: 1 } : { ...common, number: 2, context: '' };
     const notification = notificationOf(notice, config, { logId: consensus.identity.logId, linkKey: '' });
-    const result = await (await notify.makeReceiver(found)).send(notification, this.#stopped.signal);
+    const receiver = await notify.makeReceiver(found);
+    const result = await this.#partial.attempt(notification, (rest) =>
+      receiver.send(rest, this.#stopped.signal),
+    );
+    if (kind === 'quorum_lost' && result.kind === 'retry' && result.accepted) this.#partlyNotified.add(name);
     return result.kind === 'retry' ? result.reason : null;
   }
 }

@@ -4,6 +4,7 @@ import type { Disk } from '../../proto/host.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import type { ProbeAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
 import type { ServerFolder } from '../host.ts';
+import { digestsOf } from './config-differences.ts';
 import { DiskProbe } from './disk-probe.ts';
 import { QuorumAlarm, type QuorumAlarmOptions } from './quorum-alarm.ts';
 import { SentAlarms } from './sent-alarms.ts';
@@ -27,10 +28,16 @@ export class ServerMonitor {
 
   /** Answers a probe of the leader. */
   async probe({ padding, period }: ParamsOf<'server.probe'>): Promise<ProbeAnswer> {
-    const { clock, consensus } = this.#options;
+    const { clock, consensus, notify } = this.#options;
     if (period !== '') this.alarm.noteProgress(period);
     const { problem, space } = await this.#disk.run();
     const ofRaft = consensus.isDamaged ? 'its Raft log is corrupt' : consensus.raftNode.halted?.message;
-    return { padding, problem: ofRaft ?? problem, space, nowMs: clock.nowMs() };
+    return {
+      padding,
+      problem: ofRaft ?? problem,
+      space,
+      notify: digestsOf(notify.config()),
+      nowMs: clock.nowMs(),
+    };
   }
 }

@@ -10,6 +10,9 @@ import type { Delivery } from './delivery.ts';
 
 const retryMs = 5_000;
 const rejectedRetryMs = 60_000;
+/** The servers differ for a while whenever a change is rolled out. */
+const configDelayMs = 300_000;
+const unauthorizedRetryMs = 120_000;
 
 /** What silences match, and what the title says. */
 export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'node' | 'subject'>) {
@@ -18,6 +21,7 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
     disk: 'Free space of data_dir',
     delivery: `Delivery to ${subject}`,
     notify: 'Notifications',
+    config: 'Configuration of notifications',
   };
   return { node, service: '', check: `_server_${kind}`, name: names[kind] };
 }
@@ -69,10 +73,21 @@ export class WarningSender {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
       const isOpen = warning.endedMs === null;
       if (sent === 2 || (sent === 1 && isOpen && !isRefreshDue) || this.#signal.aborted) continue;
+      if (
+        warning.kind === 'config' &&
+        sent === 0 &&
+        (warning.endedMs ?? clock.wallMs()) - warning.sinceMs < configDelayMs
+      ) {
+        if (!isOpen) await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: 2 });
+        continue;
+      }
       const number = isOpen ? 1 : sent + 1;
       const result = await receiver.send(this.#notificationOf(warning, name, number, config), this.#signal);
-      if (result.kind === 'retry') return sleep(clock, result.afterMs ?? retryMs, this.#signal);
-      if (result.kind === 'rejected' && isOpen) pauseMs = rejectedRetryMs;
+      if (result.kind === 'retry') {
+        pauseMs = result.afterMs ?? (result.unauthorized ? unauthorizedRetryMs : retryMs);
+        // One deferred recipient must not keep the next warning from the others.
+        if (result.accepted === undefined) break;
+      } else if (result.kind === 'rejected' && isOpen) pauseMs = rejectedRetryMs;
       else if (number > sent && !this.#signal.aborted)
         await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: number });
     }

@@ -32,6 +32,12 @@ interface NotifySettings {
   readonly page_url?: string;
 }
 
+/** Receivers that accept a message before they know whether they can deliver it. */
+const laterFailures: Partial<Record<ReceiverConfig['type'], string>> = {
+  email: 'a mail server can accept a mail and bounce it later, as Exim does without a smarthost',
+  teams: 'a workflow accepts a request before it runs, and shows errors only in its run history',
+};
+
 export function testCommand(io: Io): Command {
   return withFormat(new Command('test'))
     .description('Send a sample to a receiver and show its answer.')
@@ -173,4 +179,6 @@ async function report(
     });
   const outcome = isDelivered ? 'accepted' : 'did not accept';
   await io.print(`${name} (${type}) ${outcome} "${stripControlChars(title)}": ${answer}\n`);
+  if (isDelivered && type in laterFailures)
+    await io.printError(`Check that it has arrived: ${laterFailures[type]}.\n`);
 }

@@ -38,6 +38,7 @@ const shownMax = 10;
 async function status(options: SharedOptions, io: Io): Promise<void> {
   const found = await apiOf(options, io).json('/v1/notify/status');
   if (options.format === 'json') return printJson(io, found);
+  for (const warning of found.Warnings) await io.print(`${stripControlChars(warning)}\n\n`);
   if (!found.Configured) {
     await io.print('The leader has no receivers: add `notify` to the configuration of the servers.\n');
     return;

@@ -1,5 +1,6 @@
 /** What receivers of notifications need from this host. */
 
+import { hostname } from 'node:os';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { connectTcp } from '../../../checks/host/network/connect.ts';
 import { proxyFromEnvironment } from '../../../checks/host/network/http-proxy.ts';
@@ -16,6 +17,7 @@ export function realReceiverHost(secrets: ReceiverHost['secrets']): ReceiverHost
     clock: hostClock(),
     request: receiverHttp(lookup, proxyFromEnvironment(process.env)),
     secrets,
+    hostname: hostname(),
     spawner: hostSpawner(),
     connect: async (target, signal) => {
       try {

@@ -29,6 +29,7 @@ export type ApiReceiver = JsonOf<typeof receiver>;
 
 const notifyStatus = z.object({
   Configured: z.boolean(),
+  Warnings: z.array(text).describe('One for each server whose `notify` differs from that of the others.'),
   Lag: count.describe('Number of events that were not looked at yet.'),
   Receivers: z.array(receiver),
   Recent: z.array(notification),

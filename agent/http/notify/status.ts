@@ -11,9 +11,10 @@ export const notifyRoutes = defineRoutes(schemas, {
   'GET /v1/notify/status': {
     access: 'operator:read',
     handler: async (_request, { rpc }) => {
-      const { configured, lag, receivers, recent } = await rpc.call('notify.status', {});
+      const { configured, warnings, lag, receivers, recent } = await rpc.call('notify.status', {});
       return json({
         Configured: configured,
+        Warnings: warnings,
         Lag: lag,
         Receivers: receivers.map(receiverJson),
         Recent: recent.map(resultJson),

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { parseAddress } from '../../text/address.ts';
 import { parseDuration } from '../../text/duration.ts';
 import { tlsKeys } from '../definitions/fields.ts';
+import { bodyFormatOf, findBodyError } from './webhook-body.ts';
 
 /** The value may be a secret, so that no message quotes it. */
 function text(isValid: (value: string) => boolean, message: string) {
@@ -70,14 +71,25 @@ const http = {
   headers: headers.optional().describe('Headers to add, such as Authorization.'),
 };
 
-const webhook = z.strictObject({
-  ...http,
-  type: z.literal('webhook'),
-  url: url.describe('Gets a POST request with JSON.'),
-  secret: text(isSigningSecret, 'must be 24 to 64 bytes in base64 (`openssl rand -base64 32` makes them)')
-    .optional()
-    .describe('Signs each request as in the Standard Webhooks specification.'),
-});
+const webhook = z
+  .strictObject({
+    ...http,
+    type: z.literal('webhook'),
+    url: url.describe('Gets a POST request with JSON.'),
+    secret: text(isSigningSecret, 'must be 24 to 64 bytes in base64 (`openssl rand -base64 32` makes them)')
+      .optional()
+      .describe('Signs each request as in the Standard Webhooks specification.'),
+    body: z
+      .union([z.string(), z.record(z.string(), z.unknown())], 'must be a text or a map')
+      .optional()
+      .describe(
+        'Template that replaces the standard JSON. Values are escaped for the Content-Type in headers; default: JSON.',
+      ),
+  })
+  .superRefine((value, context) => {
+    const message = value.body === undefined ? null : findBodyError(value.body, bodyFormatOf(value.headers));
+    if (message !== null) context.addIssue({ code: 'custom', message, path: ['body'] });
+  });
 
 const alertmanager = z.strictObject({
   ...http,
@@ -122,6 +134,12 @@ const email = z
       .array(mailAddress, 'must be a list of addresses')
       .min(1, 'must name at least one address')
       .describe('Addresses of the recipients.'),
+    hello: text(
+      (value) => /^(?:[A-Za-z0-9][A-Za-z0-9.-]{0,252}|\[[\w.:]+\])$/.test(value),
+      'must be a host name such as mon-1.example.com',
+    )
+      .optional()
+      .describe('Name in EHLO. Default: the host name, followed by the domain of `from` if it has no dot.'),
     username: filled.optional().describe('User name for the SMTP server.'),
     password: filled.optional().describe('Password for the SMTP server.'),
     tls: z
@@ -161,6 +179,28 @@ const ntfy = z.strictObject({
   token: filled.optional().describe('Access token.'),
 });
 
+const chatIdMessage = 'must be the number of a chat, such as -1001234567890, or "@channel"';
+
+const telegram = z.strictObject({
+  ...http,
+  type: z.literal('telegram'),
+  token: text(
+    (value) => /^\d+:[\w-]+$/.test(value),
+    'must be the token of a bot: digits, a colon and the key',
+  ).describe('Token of the bot, from @BotFather.'),
+  chat_id: z
+    .union([z.number().int(), text((value) => /^(?:-?\d+|@\w+)$/.test(value), chatIdMessage)], chatIdMessage)
+    .describe('Number of the chat, or @name of a channel.'),
+  message_thread_id: z.number().int().min(1).optional().describe('Topic in a group that has topics.'),
+  url: url.optional().describe('Default: https://api.telegram.org'),
+});
+
+const teams = z.strictObject({
+  ...http,
+  type: z.literal('teams'),
+  url: url.describe('URL of a workflow with the trigger "When a Teams webhook request is received".'),
+});
+
 const exec = z.strictObject({
   ...common,
   type: z.literal('exec'),
@@ -174,7 +214,7 @@ const exec = z.strictObject({
     .describe('Environment variables to set.'),
 });
 
-const types = [webhook, alertmanager, slack, email, pagerduty, ntfy, exec] as const;
+const types = [webhook, alertmanager, slack, email, pagerduty, ntfy, telegram, teams, exec] as const;
 
 export const receiverTypes = types.map((type) => type.shape.type.value);
 

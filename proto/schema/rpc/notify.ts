@@ -40,6 +40,8 @@ export interface NotificationResult {
 export interface NotifyStatus {
   /** False if the leader has no receivers in its configuration. */
   readonly configured: boolean;
+  /** One text for each server whose `notify` differs from that of the others. */
+  readonly warnings: readonly string[];
   /** Number of events that were not looked at yet. */
   readonly lag: number;
   readonly receivers: readonly ReceiverStatus[];
@@ -50,8 +52,18 @@ export interface NotifyStatus {
 export type DeliveryResult =
   /** `detail` is the answer for people, such as `HTTP 200`. `warning` names a part that failed, for `rollcall notify status`. */
   | { readonly kind: 'delivered'; readonly detail: string; readonly warning?: string }
-  /** Another attempt may succeed. `afterMs`: what the receiver asked for (`Retry-After`). */
-  | { readonly kind: 'retry'; readonly reason: string; readonly afterMs?: number }
+  /** Another attempt may succeed. */
+  | {
+      readonly kind: 'retry';
+      readonly reason: string;
+      /** What the receiver asked for (`Retry-After`). */
+      readonly afterMs?: number;
+      /** The credentials are wrong. More attempts may get this address blocked. */
+      readonly unauthorized?: true;
+      readonly rateLimited?: true;
+      /** Mail addresses that have it by now, while the server has deferred others. Never empty. */
+      readonly accepted?: readonly string[];
+    }
   /** Another attempt would fail too. */
   | { readonly kind: 'rejected'; readonly reason: string };
 

@@ -3,6 +3,9 @@ import { z } from 'zod';
 import type { DiskSpace } from '../../host.ts';
 import { call, noParams } from './wire.ts';
 
+/** By part of `notify`, such as `routes` or `receiver ops`. Empty on a server that sends nothing. */
+export type NotifyDigests = Readonly<Record<string, string>>;
+
 export interface ProbeAnswer {
   /** That of the request, so that both directions carry large packets. */
   readonly padding: Uint8Array;
@@ -10,6 +13,7 @@ export interface ProbeAnswer {
   readonly problem: string;
   /** Null if it is not known. */
   readonly space: DiskSpace | null;
+  readonly notify: NotifyDigests;
   /** Monotonic clock of this server. */
   readonly nowMs: number;
 }

@@ -1,11 +1,12 @@
 /** Sends mail over SMTP. All mail about one incident is one thread. */
+import { domainToASCII } from 'node:url';
 import type { NodemailerError, SendMailOptions } from 'nodemailer';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { parseAddress } from '../../../proto/text/address.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { connectionReason } from './common/connection-reason.ts';
-import { oneLine } from './common/one-line.ts';
+import { oneLine, truncated } from './common/one-line.ts';
 import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './common/settings.ts';
 import { shortened } from './common/shortened.ts';
 import { mailBody } from './email-body.ts';
@@ -18,6 +19,9 @@ const implicitTlsPort = 465;
 const relayPort = 25;
 /** The server does not accept a message of this size. */
 const tooLarge = 552;
+/** A long word cannot be folded, and Exim 4.96 does not pass on a mail with a line of more than 998 bytes. */
+const subjectCharsMax = 250;
+const refusalCharsMax = 500;
 
 /** Errors of OpenSSL when the other side does not speak TLS. */
 const notTls = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
@@ -36,6 +40,8 @@ export const email: MakeReceiver<'email'> = (config, ports) => ({
       });
     } catch (error) {
       if (timeout.aborted) return { kind: 'retry', reason: `no answer within ${timeoutTextOf(config)}` };
+      const { rejectedErrors = [] } = error as NodemailerError;
+      if (rejectedErrors.length > 0) return refusalResult(rejectedErrors, notification.accepted ?? [], ports);
       return failure(error as NodemailerError, ports);
     }
   },
@@ -51,11 +57,15 @@ async function sendMail(
   notification: Notification,
   { config, ports, signal }: Options,
 ): Promise<DeliveryResult> {
+  const { accepted = [] } = notification;
+  const recipients = config.to.map(addressOf).filter((address) => !accepted.includes(address));
+  if (recipients.length === 0) return { kind: 'delivered', detail: 'accepted in an earlier attempt' };
   const { createTransport } = await loadNodemailer();
   const server = parseAddress(config.server, submissionPort);
   const mode = config.tls ?? defaultTls(server.port, config);
   const tls = tlsSettingsOf(config);
   const secureContext = await ports.secureContext(tls);
+  // No pool: Exim 4.96 delivers ten mails of a connection at once, and the others with its next queue run.
   const connection = await ports.connect(server, signal);
   const close = () => connection.destroy();
   signal.addEventListener('abort', close, { once: true });
@@ -63,6 +73,7 @@ async function sendMail(
     const transport = createTransport({
       ...server,
       connection,
+      name: config.hello ?? helloName(ports.hostname, config),
       secure: mode === 'implicit',
       requireTLS: mode === 'starttls',
       ignoreTLS: mode === 'off',
@@ -80,11 +91,10 @@ async function sendMail(
       disableFileAccess: true,
       disableUrlAccess: true,
     });
-    const { response, rejectedErrors = [] } = await transport.sendMail(composeMail(config, notification));
-    const refused = rejectedErrors.map(
-      ({ response: reason = '' }) => `; one recipient was rejected: ${oneLine(ports.redact(reason))}`,
-    );
-    return { kind: 'delivered', detail: `${oneLine(ports.redact(response))}${refused.join('')}` };
+    const sent = await transport.sendMail(composeMail(config, notification, recipients));
+    const { response, rejectedErrors = [] } = sent;
+    if (rejectedErrors.length === 0) return { kind: 'delivered', detail: oneLine(ports.redact(response)) };
+    return refusalResult(rejectedErrors, [...accepted, ...sent.accepted.map(addressOf)], ports);
   } finally {
     signal.removeEventListener('abort', close);
     close();
@@ -96,13 +106,18 @@ function defaultTls(port: number, { password }: Config): NonNullable<Config['tls
   return port === relayPort && password === undefined ? 'optional' : 'starttls';
 }
 
-function composeMail(config: Config, notification: Notification): SendMailOptions {
+function composeMail(
+  config: Config,
+  notification: Notification,
+  recipients: readonly string[],
+): SendMailOptions {
   const { number, title, severity, kind } = notification;
   const first = messageId(config, notification, 1);
   return {
     from: config.from,
     to: [...config.to],
-    subject: title,
+    envelope: { from: config.from, to: [...recipients] },
+    subject: truncated(title, subjectCharsMax),
     ...mailBody(notification),
     // A second attempt has the same id, so that mailboxes can drop a copy.
     messageId: messageId(config, notification, number),
@@ -114,8 +129,38 @@ function composeMail(config: Config, notification: Notification): SendMailOption
 }
 
 function messageId({ from, name }: Config, { incident }: Notification, number: number): string {
-  const domain = /@([^\s>@]+)>?\s*$/.exec(from)?.[1] ?? 'rollcall';
-  return `<${incident}.${number}.${name}@${domain}>`;
+  return `<${incident}.${number}.${name}@${domainOf(from)}>`;
+}
+
+/** In lower case and ASCII. */
+function domainOf(mailbox: string): string {
+  const domain = /@([^\s>@]+)>?\s*$/.exec(mailbox)?.[1] ?? '';
+  return domainToASCII(domain) || domain;
+}
+
+/** Without the display name, and in one spelling, so that addresses can be compared. */
+function addressOf(mailbox: string): string {
+  const user = mailbox.slice(mailbox.lastIndexOf('<') + 1, mailbox.lastIndexOf('@')).trim();
+  return `${user}@${domainOf(mailbox)}`;
+}
+
+/** Strict relays refuse a name without a dot, and also `[127.0.0.1]`, which the library would send instead. */
+function helloName(hostname: string, { from }: Config): string {
+  const name = hostname.replace(/[^A-Za-z0-9.-]/g, '-');
+  return name.includes('.') ? name : `${name}.${domainOf(from)}`;
+}
+
+/** A recipient with 4xx is tried again. One with 5xx is given up, unless nobody has the mail. */
+function refusalResult(
+  refusals: readonly NodemailerError[],
+  accepted: readonly string[],
+  { redact }: ReceiverContext,
+): DeliveryResult {
+  const answers = refusals.map(({ recipient, response = '' }) => `${recipient}: ${response}`);
+  const reason = oneLine(redact(`not accepted for ${answers.join('; ')}`), refusalCharsMax);
+  if (accepted.length === 0) return { kind: 'retry', reason };
+  if (refusals.some(({ responseCode = 0 }) => responseCode < 500)) return { kind: 'retry', reason, accepted };
+  return { kind: 'delivered', detail: reason, warning: reason };
 }
 
 /** Only an error about the content is final: a wrong password or recipient can be corrected. */

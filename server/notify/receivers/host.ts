@@ -39,6 +39,8 @@ export interface ReceiverHost {
   request(request: ReceiverRequest): Promise<ReceiverResponse>;
   /** Those of the current configuration. */
   secrets(): readonly string[];
+  /** Name of this host, with or without a domain. */
+  readonly hostname: string;
   readonly spawner: Spawner;
   /** Opens a TCP connection. Rejects when the signal aborts. */
   connect(target: Endpoint, signal: AbortSignal): Promise<Socket>;

@@ -9,6 +9,8 @@ import { type MakeReceiver, type ReceiverContext, type ReceiverHost, receiverCon
 import { ntfy } from './ntfy.ts';
 import { pagerduty } from './pagerduty.ts';
 import { slack } from './slack.ts';
+import { teams } from './teams.ts';
+import { telegram } from './telegram.ts';
 import { webhook } from './webhook.ts';
 
 export type { ReceiverHost } from './host.ts';
@@ -20,6 +22,8 @@ const makers: { readonly [Type in ReceiverType]: MakeReceiver<Type> } = {
   email,
   pagerduty,
   ntfy,
+  telegram,
+  teams,
   exec,
 };
 

@@ -1,30 +1,38 @@
 /** Publishes to a topic of ntfy, as JSON, because its headers allow no line breaks. */
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
-import type { Notification } from '../notification.ts';
+import type { DeliveryResult, Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
-import type { Answer } from './common/http-result.ts';
+import { type Answer, fieldsOf, unconfirmed } from './common/http-result.ts';
 import { truncated, truncatedBytes } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
-/** ntfy turns a message of more than 4,096 bytes into an attachment, or rejects it. */
+/** ntfy turns a message of more than 4,095 bytes into an attachment, or rejects it. */
 const messageBytesMax = 4_000;
 const titleCharsMax = 250;
 
 /** From 1 to 5. 5 ignores "do not disturb" of the phone. */
 const priorities = { critical: 5, warning: 4, info: 3 } as const;
 /** Names of emojis that ntfy shows before the title. */
-const tags = { critical: 'rotating_light', warning: 'warning', info: 'information_source' } as const;
+const tags = {
+  critical: 'rotating_light',
+  warning: 'warning',
+  info: 'information_source',
+  acknowledged: 'eyes',
+  resolved: 'white_check_mark',
+} as const;
+
+/** Error codes of ntfy 2.11 and 2.27. */
+const codes = { invalidTopic: 40009, reservedTopic: 40010, tooManyWrongTokens: 42909 };
 
 export const ntfy: MakeReceiver<'ntfy'> = (config, ports) => ({
   send: (notification, signal) =>
-    post(notification, { config, ports, signal, findError }, (content) => compose(config, content)),
+    post(notification, { config, ports, signal, interpret }, (content) => compose(config, content)),
 });
 
 function compose(config: ReceiverOf<'ntfy'>, notification: Notification): Message {
   const { title, text, kind, severity, url, ackUrl } = notification;
-  const isOver = phaseOf(kind) !== 'firing';
+  const phase = phaseOf(kind);
   // JSON is sent to the address of the server, and names the topic.
   const server = new URL(config.url);
   const topic = server.pathname.split('/').at(-1)!;
@@ -35,9 +43,10 @@ function compose(config: ReceiverOf<'ntfy'>, notification: Notification): Messag
     body: {
       topic,
       title: truncated(title, titleCharsMax),
-      message: truncatedBytes(text, messageBytesMax),
-      priority: isOver ? 3 : priorities[severity],
-      tags: [isOver ? 'white_check_mark' : tags[severity]],
+      // ntfy replaces an empty message by "triggered".
+      message: truncatedBytes(text || title, messageBytesMax),
+      priority: phase === 'firing' ? priorities[severity] : priorities.info,
+      tags: [tags[phase === 'firing' ? severity : phase]],
       ...(url === '' ? {} : { click: url }),
       ...(ackUrl === '' ? {} : { actions: [acknowledge(ackUrl)] }),
     },
@@ -48,8 +57,11 @@ function acknowledge(url: string) {
   return { action: 'http', label: 'Acknowledge', url, method: 'POST', clear: true };
 }
 
-/** A proxy or another server on this address may also answer with status 200. */
-function findError({ body, excerpt }: Answer): string | null {
-  const { event } = (tryParseJson(body) ?? {}) as { event?: unknown };
-  return event === 'message' ? null : `the answer is not from ntfy: ${excerpt()}`;
+function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
+  const { event, code } = fieldsOf(answer);
+  // A proxy or another server on this address may also answer with status 200.
+  if (result.kind === 'delivered') return event === 'message' ? result : unconfirmed(answer, 'from ntfy');
+  if (code === codes.tooManyWrongTokens) return { kind: 'retry', reason: result.reason, unauthorized: true };
+  if (code !== codes.invalidTopic && code !== codes.reservedTopic) return result;
+  return { kind: 'retry', reason: `${result.reason}; set another topic in url` };
 }

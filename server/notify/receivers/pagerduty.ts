@@ -15,8 +15,15 @@ const keyCharsMax = 255;
 const actions = { firing: 'trigger', acknowledged: 'acknowledge', resolved: 'resolve' } as const;
 
 export const pagerduty: MakeReceiver<'pagerduty'> = (config, ports) => ({
-  send: (notification, signal) =>
-    post(notification, { config, ports, signal }, (content) => compose(config, content)),
+  async send(notification, signal) {
+    // A trigger describes the open alert, so it must name what still fails and not what has recovered.
+    const { kind, open } = notification;
+    if (kind === 'partly_resolved' && open === undefined)
+      return { kind: 'delivered', detail: 'nothing to send: the alert stays open' };
+    return await post({ ...notification, ...open }, { config, ports, signal }, (content) =>
+      compose(config, content),
+    );
+  },
 });
 
 function compose(config: ReceiverOf<'pagerduty'>, notification: Notification): Message {

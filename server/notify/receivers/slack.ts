@@ -3,10 +3,10 @@
  * URL.
  */
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
-import type { Notification } from '../notification.ts';
+import type { DeliveryResult, Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
-import type { Answer } from './common/http-result.ts';
+import { type Answer, fieldsOf, isPage, unconfirmed } from './common/http-result.ts';
+import { linksOf } from './common/links.ts';
 import { truncated } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
@@ -14,22 +14,24 @@ import type { MakeReceiver } from './host.ts';
 /** Discord rejects messages with longer parts. */
 const titleCharsMax = 250;
 const textCharsMax = 3_500;
+const linkCharsMax = 1_000;
 
 const colors = { critical: '#d00000', warning: '#e8a317', info: '#4a7ebb' } as const;
 const resolvedColor = '#2e9e44';
 
 export const slack: MakeReceiver<'slack'> = (config, ports) => ({
   send: (notification, signal) =>
-    post(notification, { config, ports, signal, findError }, (content) => compose(config, content)),
+    post(notification, { config, ports, signal, interpret }, (content) => compose(config, content)),
 });
 
-function compose(
-  { url, channel, username }: ReceiverOf<'slack'>,
-  { title, text, kind, severity, url: page, ackUrl }: Notification,
-): Message {
-  const links = [page === '' ? '' : `<${page}|Open>`, ackUrl === '' ? '' : `<${ackUrl}|Acknowledge>`];
-  const heading = escaped(truncated(title, titleCharsMax));
-  const body = escaped(truncated(text, textCharsMax));
+function compose({ url, channel, username }: ReceiverOf<'slack'>, notification: Notification): Message {
+  const { title, text, kind, severity } = notification;
+  const links = linksOf(notification)
+    .map((link) => `<${link.url}|${link.label}>`)
+    .filter(({ length }) => length <= linkCharsMax)
+    .join('  ');
+  const heading = fitted(title, titleCharsMax);
+  const body = fitted(text, textCharsMax - links.length - 1);
   return {
     url,
     body: {
@@ -41,9 +43,7 @@ function compose(
           // For clients that show no attachments.
           fallback: heading,
           color: phaseOf(kind) === 'resolved' ? resolvedColor : colors[severity],
-          text: [body, links.filter((link) => link !== '').join('  ')]
-            .filter((part) => part !== '')
-            .join('\n'),
+          text: [body, links].filter((part) => part !== '').join('\n'),
         },
       ],
     },
@@ -59,10 +59,18 @@ function escaped(text: string): string {
     .replace(/@(?=(?:all|channel|everyone|here)\b)/g, '@\u200b');
 }
 
-/** Some errors have status 200, and so does the login page of a proxy. */
-function findError({ body, excerpt }: Answer): string | null {
-  const answer = body.trim();
-  if (answer === '' || answer === 'ok') return null;
-  const { ok, success } = (tryParseJson(answer) ?? {}) as { ok?: unknown; success?: unknown };
-  return ok === true || success === true ? null : `the answer is not "ok": ${excerpt()}`;
+/** The limit applies to the escaped text. An entity is not cut in two. */
+function fitted(text: string, charsMax: number): string {
+  return truncated(escaped(text), charsMax).replace(/&[a-z]*…$/, '…');
+}
+
+/** Teams' connectors confirm with `1`, Rocket.Chat with `success`, and older versions of Zulip with `result`. */
+function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
+  if (result.kind !== 'delivered' || /^(?:ok|1|)$/i.test(answer.body.trim())) return result;
+  const fields = fieldsOf(answer);
+  if (fields.ok === true || fields.success === true || fields.result === 'success') return result;
+  const failure = unconfirmed(answer, '"ok"');
+  if (failure.kind === 'retry' || isPage(answer)) return failure;
+  // Many programs accept this format, each with its own confirmation.
+  return { kind: 'delivered', detail: failure.reason, warning: failure.reason };
 }

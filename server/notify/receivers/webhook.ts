@@ -1,13 +1,13 @@
 /**
- * Posts JSON to a URL. With a secret, requests are signed as in the Standard Webhooks specification, for which there are libraries in
+ * Posts to a URL. With a secret, requests are signed as in the Standard Webhooks specification, for which there are libraries in
  * most languages (https://www.standardwebhooks.com).
  */
 import { createHmac } from 'node:crypto';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
-import { toJson } from './common/notification-json.ts';
 import type { MakeReceiver } from './host.ts';
+import { webhookBody } from './webhook-body.ts';
 
 export const webhook: MakeReceiver<'webhook'> = (config, ports) => ({
   send: (notification, signal) =>
@@ -16,9 +16,10 @@ export const webhook: MakeReceiver<'webhook'> = (config, ports) => ({
     ),
 });
 
-function compose({ url, secret }: ReceiverOf<'webhook'>, notification: Notification, nowMs: number): Message {
+function compose(config: ReceiverOf<'webhook'>, notification: Notification, nowMs: number): Message {
+  const { url, secret } = config;
   const { key } = notification;
-  const body = JSON.stringify(toJson(notification));
+  const body = webhookBody(config, notification, nowMs);
   const timestamp = `${Math.floor(nowMs / 1_000)}`;
   const headers = { 'Idempotency-Key': key, 'webhook-id': key, 'webhook-timestamp': timestamp };
   if (secret === undefined) return { url, headers, body };

@@ -3,6 +3,7 @@ import type { RpcCalls } from '../../../proto/rpc.ts';
 import { notifyRpc } from '../../../proto/schema/rpc/notify.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';
 import { recordsOf } from '../../fsm/tables/notify.ts';
+import { openWarnings } from '../../fsm/tables/server-warnings.ts';
 import type { FailedNotice, RecentNotification } from '../../notify/records.ts';
 import { relay } from '../../self-monitoring/relay.ts';
 import { defineMethods } from '../method.ts';
@@ -20,6 +21,9 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const running = leaderTasksOf(context).notify.core;
       return {
         configured: running !== null,
+        warnings: openWarnings(consensus.fsm.state)
+          .filter(({ kind }) => kind === 'config')
+          .map(({ output }) => output),
         lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
         receivers: running?.status() ?? [],
         recent: recent.map(withoutSequence),

@@ -95,3 +95,35 @@ test('a follower sends nothing for a request that is late or not from its leader
   await relay(leader, 1_000);
   expect(receivers.received).toHaveLength(1);
 });
+
+const deferred = { kind: 'retry', reason: 'not accepted for b', accepted: ['a'] } as const;
+
+test('a mail is repeated only for its deferred recipients, and is listed as failed in the end', async () => {
+  const { cluster, receivers, leader } = await startServers(1);
+  receivers.answer = () => deferred;
+  for (const status of ['passing', 'critical'] as const) {
+    await until(
+      cluster,
+      leader.rpc.call('catalog.write', { body: setCheck('web', status), idempotencyKey: null }),
+    );
+  }
+  await cluster.settle(1_100_000);
+  const [first, ...later] = receivers.received.filter(({ key }) => key === receivers.received[0]!.key);
+  expect(first!.accepted).toBeUndefined();
+  expect(new Set(later.map(({ accepted }) => accepted?.join()))).toEqual(new Set(['a']));
+  const { failed } = await until(cluster, leader.rpc.call('notify.failed', {}));
+  expect(failed).toMatchObject([{ detail: 'after 15 minutes still not accepted for b' }]);
+});
+
+test('recipients that got quorum_lost while another one was deferred also get quorum_back', async () => {
+  const { cluster, receivers, leader } = await startServers(2);
+  await cluster.settle(30_000);
+  receivers.answer = () => deferred;
+  const follower = cluster.servers.find((server) => server !== leader)!;
+  follower.crash();
+  await cluster.settle(120_000);
+  await until(cluster, follower.start());
+  await cluster.settle(60_000);
+  const toAll = receivers.received.filter(({ kind, accepted }) => kind.startsWith('quorum') && !accepted);
+  expect(toAll.map(({ kind }) => kind)).toEqual(['quorum_lost', 'quorum_back']);
+});

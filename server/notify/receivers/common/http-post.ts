@@ -20,8 +20,8 @@ export interface HttpOptions {
   readonly config: Exclude<ReceiverConfig, { type: 'email' | 'exec' }>;
   readonly ports: ReceiverContext;
   readonly signal: AbortSignal;
-  /** Finds errors in answers whose status says success. Null: there is none. */
-  readonly findError?: (answer: Answer) => string | null;
+  /** Corrects `result`, which follows from the status, by the body of the answer. */
+  readonly interpret?: (answer: Answer, result: DeliveryResult) => DeliveryResult;
 }
 
 const excerptSourceCharsMax = 16_384;
@@ -36,8 +36,7 @@ export async function post(
     let answer = await request('POST', compose(notification), options);
     if (answer.status === 413) answer = await request('POST', compose(shortened(notification)), options);
     const result = resultOf(answer, options.ports.clock.wallMs());
-    const error = result.kind === 'delivered' ? (options.findError?.(answer) ?? null) : null;
-    return error === null ? result : { kind: 'retry', reason: `HTTP ${answer.status}, but ${error}` };
+    return options.interpret?.(answer, result) ?? result;
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
     return { kind: 'retry', reason: reasonOf(error, options.config) };
@@ -62,7 +61,10 @@ export async function request(
   const response = await ports.request({
     method,
     url: message.url,
-    headers,
+    // A configured header replaces ours, however it is capitalized.
+    headers: Object.fromEntries(
+      new Map(Object.entries(headers).map((header) => [header[0].toLowerCase(), header])).values(),
+    ),
     body,
     timeoutMs: timeoutMsOf(config),
     tls: tlsSettingsOf(config),

@@ -1,40 +1,11 @@
 /** Receivers that get HTTP requests, against real servers on this host. */
 import { createHmac } from 'node:crypto';
-import type { IncomingHttpHeaders } from 'node:http';
 import { afterEach, expect, test } from 'vitest';
 import { closeServers, httpServer, httpsServer, tcpServer, tlsFile } from '../../../checks/host/servers.ts';
 import { firing, resolved, send } from './notifications.ts';
-
-interface Request {
-  readonly path: string;
-  readonly headers: IncomingHttpHeaders;
-  readonly text: string;
-}
-
-interface Reply {
-  readonly status?: number;
-  readonly body?: string;
-  readonly headers?: Record<string, string>;
-}
+import { type Reply, type Request, server } from './recording-server.ts';
 
 afterEach(closeServers);
-
-/** Answers each request with the next reply, and the others with the last one. */
-async function server(...replies: readonly Reply[]): Promise<{ url: string; requests: Request[] }> {
-  const requests: Request[] = [];
-  const port = await httpServer((request, response) => {
-    let text = '';
-    request.setEncoding('utf8').on('data', (part) => {
-      text += part;
-    });
-    request.on('end', () => {
-      const reply = replies[Math.min(requests.length, replies.length - 1)] ?? {};
-      requests.push({ path: request.url ?? '', headers: request.headers, text });
-      response.writeHead(reply.status ?? 200, reply.headers).end(reply.body ?? '');
-    });
-  });
-  return { url: `http://127.0.0.1:${port}`, requests };
-}
 
 test('a webhook gets JSON with an idempotency key and a Standard Webhooks signature', async () => {
   const { url, requests } = await server();
@@ -137,12 +108,12 @@ test.each<[string, Reply, object]>([
   [
     'a rate limit',
     { status: 429, headers: { 'Retry-After': '30' } },
-    { kind: 'retry', reason: 'HTTP 429', afterMs: 30_000 },
+    { kind: 'retry', reason: 'HTTP 429', afterMs: 30_000, rateLimited: true },
   ],
   [
     'a rate limit without end',
     { status: 429, headers: { 'Retry-After': '86400' } },
-    { kind: 'retry', reason: 'HTTP 429', afterMs: 900_000 },
+    { kind: 'retry', reason: 'HTTP 429', afterMs: 900_000, rateLimited: true },
   ],
   [
     'a redirect',

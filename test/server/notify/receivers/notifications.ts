@@ -48,9 +48,9 @@ export function send(
   notification: Notification = firing,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<DeliveryResult> {
-  const receiver = makeReceiver(
-    { name: 'ops', timeout: '60s', ...config } as ReceiverConfig,
-    realReceiverHost(() => []),
-  );
+  const receiver = makeReceiver({ name: 'ops', timeout: '60s', ...config } as ReceiverConfig, {
+    ...realReceiverHost(() => []),
+    hostname: 'mon-1',
+  });
   return receiver.send(notification, signal);
 }
