@@ -6,6 +6,8 @@ export interface Alert {
   readonly node: string;
   /** Service id; '' for a node or a check of a node. */
   readonly service: string;
+  /** For a whole service, `node` and `check` are ''. */
+  readonly serviceName?: string | undefined;
   /** Check id; '' for a node. */
   readonly check: string;
   /** Name of the check for people; '' for a node. */

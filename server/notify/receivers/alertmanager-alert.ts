@@ -1,7 +1,7 @@
 /** Converts notifications to alerts of Alertmanager's API v2. */
 
 import { isoTime } from '../../../proto/text/iso-time.ts';
-import type { Notification } from '../notification.ts';
+import type { Alert, Notification } from '../notification.ts';
 import { phaseOf } from './common/phase.ts';
 
 /** Alertmanager ends an alert that was not posted for this time. Without a quorum, the servers post nothing. */
@@ -33,9 +33,9 @@ export function alertsOf(notification: Notification, more: Labels, nowMs: number
     postable(notification, nowMs, {
       labels: {
         ...withValidNames(alert.labels),
-        alertname: alert.check === '' ? 'NodeFailed' : alert.name || alert.check,
+        alertname: alertNameOf(alert),
         node: alert.node,
-        service: alert.service,
+        service: alert.service || (alert.serviceName ?? ''),
         check: alert.check,
         // The check may be critical at the same time, which is another alert.
         flapping: kind === 'flapping' || kind === 'steady' ? 'true' : '',
@@ -56,6 +56,11 @@ export function alertsOf(notification: Notification, more: Labels, nowMs: number
     resolvedMs: phaseOf(kind) === 'resolved' ? nowMs : null,
   });
   return [...posted, rest];
+}
+
+function alertNameOf({ node, check, name }: Alert): string {
+  if (check !== '') return name || check;
+  return node === '' ? 'ServiceUnhealthy' : 'NodeFailed';
 }
 
 interface Draft {

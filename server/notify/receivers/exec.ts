@@ -68,7 +68,7 @@ function variables(notification: Notification): Record<string, string> {
     ROLLCALL_URL: notification.url,
     ROLLCALL_TOTAL: String(notification.total),
     ROLLCALL_NODE: first?.node ?? '',
-    ROLLCALL_SERVICE: first?.service ?? '',
+    ROLLCALL_SERVICE: first?.service || first?.serviceName || '',
     ROLLCALL_CHECK: first?.check ?? '',
   };
   // Outputs of checks may have a NUL, with which no program can be started.

@@ -48,7 +48,7 @@ function compose(config: ReceiverOf<'pagerduty'>, notification: Notification): M
         source: first?.node || 'rollcall',
         severity,
         ...(first === undefined ? {} : { timestamp: new Date(first.sinceMs).toISOString() }),
-        component: first?.service || undefined,
+        component: first?.serviceName || first?.service || undefined,
         class: first?.check || undefined,
         custom_details: { text, total, alerts: toJson(notification).Alerts },
       },

@@ -25,6 +25,7 @@ function alertToJson(alert: Alert) {
   return {
     Node: alert.node,
     Service: alert.service,
+    ServiceName: alert.serviceName ?? '',
     Check: alert.check,
     Name: alert.name,
     Status: alert.status,

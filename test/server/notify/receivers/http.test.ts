@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { afterEach, expect, test } from 'vitest';
 import { closeServers, httpServer, httpsServer, tcpServer, tlsFile } from '../../../checks/host/servers.ts';
-import { firing, resolved, send } from './notifications.ts';
+import { alert, firing, resolved, send } from './notifications.ts';
 import { type Reply, type Request, server } from './recording-server.ts';
 
 afterEach(closeServers);
@@ -213,4 +213,15 @@ test.each([200, 500])('a secret is hidden before an answer with status %i is sho
 test('a secret that is also a word of the answer does not make a delivery fail', async () => {
   const { url } = await server({ body: '{"event":"message"}' });
   expect(await send({ type: 'ntfy', url: `${url}/message` })).toMatchObject({ kind: 'delivered' });
+});
+
+test('a problem of a whole service names the service, and is no failed node', async () => {
+  const { url, requests } = await server();
+  const notification = { ...firing, alerts: [{ ...alert, node: '', check: '', serviceName: 'shop' }] };
+  await send({ type: 'alertmanager', urls: [url] }, notification);
+  await send({ type: 'webhook', url }, notification);
+  expect(requests.map(({ text }) => JSON.parse(text))).toMatchObject([
+    [{ labels: { alertname: 'ServiceUnhealthy', service: 'shop' } }],
+    { Alerts: [{ ServiceName: 'shop' }] },
+  ]);
 });
