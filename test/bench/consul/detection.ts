@@ -3,6 +3,9 @@
  * client agents in network namespaces, with their data on tmpfs, and get each fault at the same time. Needs root, iproute2 and nftables.
  *
  *     npm run build && node dist/test/bench/consul/detection.js [rounds = 5] [killed] [silent] [udp]
+ *
+ * On two busy CPUs (2026-12-25, Node 20, Consul 1.8.7): killed 1.2 s (0.19 times), UDP blocked 15 s (0.57 times), silent 6.1 s (1.01
+ * times in 11 rounds, 1.33 in 5 rounds under more load). A killed agent takes at least 1 s, because a faster restart is no failure.
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
