@@ -30,6 +30,7 @@ checks:
   - id: last-backup
     name: last night's backup was written
     file_age: /var/backups/latest.dump
+    affects_discovery: false # only notifies: the services of this host stay in DNS
     warning: 26h
     critical: 50h
     interval: 10m
@@ -37,6 +38,7 @@ checks:
   - id: certificate
     name: the certificate is valid for weeks
     tls: www.example.org:443
+    affects_discovery: false
     warning: 21 # days
     critical: 7
     interval: 1h

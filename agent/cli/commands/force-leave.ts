@@ -1,4 +1,4 @@
-/** `rollcall force-leave NODE`: sets a failed member to "left", and with `--prune` removes it. */
+/** `rollcall force-leave NODE`: retires a failed or stopped node, sets it to "left", and with `--prune` removes it. */
 import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { pathSegment } from '../http-api.ts';

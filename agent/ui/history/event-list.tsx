@@ -87,6 +87,11 @@ function Sentence({ event }: { event: HealthEvent }) {
           The server {node} was {Kind.slice('server.'.length)}
         </>
       );
+    case 'node.retired':
+return <>{node} was retired</>;
+case 'node.missing':
+return <>{node} is <b>missing</b></>;
+case 'service.changed':
     case 'server.warning':
       return <>{output}</>;
     case 'server.warning_ended':

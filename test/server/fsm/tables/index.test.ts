@@ -12,7 +12,7 @@ import {
   viewState,
 } from '../../../../server/fsm/snapshot.ts';
 import { emptyState, type State, type TableName, tableIndex, tables } from '../../../../server/fsm/state.ts';
-import { checkOf, FsmHarness, put, serviceOf } from '../../fsm-harness.ts';
+import { checkOf, FsmHarness, put, serviceOf, turned } from '../../fsm-harness.ts';
 import { operatorSettings } from '../operator-settings.ts';
 
 /** Has records of every kind. */
@@ -22,6 +22,11 @@ function filled(): FsmHarness {
   const service = { kind: 'service.put', revision: 1, observedAtMs: 0, service: serviceOf('shop') } as const;
   harness.journal('web-1', [service, put(2, checkOf('http'))]);
   harness.failed('web-1');
+harness.journal('db-1', [put(1, checkOf('a', { status: 'critical' })), turned(2, 'a', 'passing'), turned(3, 'a', 'critical'), put(4, checkOf('b', { status: 'pending' }))]);
+harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: true });
+harness.alive('db-2');
+harness.commit({ kind: 'node.left', v: 1, node: 'db-2', life: 1, cause: 'leave' });
+harness.commit({ kind: 'node.reap', v: 1, node: 'db-2', life: 1 });
   for (const body of operatorSettings) harness.commit(body);
   harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 1 }, { client: 'c', key: 'k' });
   harness.commit({
@@ -128,6 +133,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'banned',
     'outage',
     'serverWarning',
+'earlierProblem','retiringNode',
     'restoring',
     'staged',
   ]);
@@ -194,9 +200,9 @@ test('a command raises the indexes of the tables that it changes', () => {
   harness.alive('web-2');
   expect(changedTables(harness)).toEqual(['catalog']);
   harness.failed('web-2');
-  expect(changedTables(harness)).toEqual(['catalog', 'nodeExits']);
+  expect(changedTables(harness)).toEqual(['catalog', 'nodeExits', 'problems']);
   harness.commit({ kind: 'node.reap', v: 1, node: 'web-2', life: 1 });
-  expect(changedTables(harness)).toEqual(['catalog', 'nodeExits']);
+  expect(changedTables(harness)).toEqual(['catalog', 'nodeExits', 'problems']);
   expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1']);
 });
 
