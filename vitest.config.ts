@@ -19,6 +19,7 @@ const longRounds = [
   'documents',
   'raft/kill-loop',
   'notifications',
+  'problems',
   'raft/operator',
   'raft/raft-cases',
   'raft/snapshot',

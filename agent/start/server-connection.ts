@@ -68,8 +68,8 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
   sync.start();
   // A copy of this agent may have replaced its services and checks in the catalog.
   nodeId.watch(gossip, pool, () => sync.compareSoon());
-  // On a server no connection triggers the first comparison.
-  if (server !== null) sync.compareSoon();
+  // On a server no connection triggers the first comparison. `missing_after` must arrive before an early shutdown.
+  if (server !== null || identity.settings !== undefined) sync.compareSoon();
   running.onStop(() => sync.stop());
   const acl =
     config.acl === null || agentTokens === null

@@ -85,7 +85,7 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
         catalog.check(node, other.subject.check) === undefined,
     );
   if (row === undefined) return;
-  if (row.subject.check !== check)   deleteIn(state.problems, node, row.subject.check);
+  if (row.subject.check !== check) deleteIn(state.problems, node, row.subject.check);
   put(change, { ...afterReturn(row, at), subject });
 }
 

@@ -67,17 +67,17 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   const known = change.state.problems.get(node)?.get(place);
   const before = known && continued(counted(known, at.elapsedMs), failure, at);
   if (known !== undefined && before === undefined) keepEarlier(change, known);
-const output = failure.output.slice(0, outputLengthMax);
-if (known !== undefined && isFailing(known) && known.status === failure.status) {
-return put(change, { ...known, ...failure, output, start: before!.start });
-}
+  const output = failure.output.slice(0, outputLengthMax);
+  if (known !== undefined && isFailing(known) && known.status === failure.status) {
+    return put(change, { ...known, ...failure, output, start: before!.start });
+  }
   const row = before ?? newRow(change, failure, at);
   const isCritical = failure.status !== 'warning';
   const isWorse = row.ended !== null || (isCritical && row.status === 'warning');
   return put(change, {
     ...row,
     ...failure,
-output,
+    output,
     start: row.start,
     severityOffset: isWorse ? at.offset : row.severityOffset,
     criticalSinceMs: row.criticalSinceMs ?? (isCritical ? at.wallMs : null),
@@ -91,13 +91,14 @@ output,
 
 /** The row with the start period that applies from now on; undefined if the failure is a new problem. */
 function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow | undefined {
-const gapMs = at.elapsedMs - row.countedElapsedMs;
-if (row.ended === null) {
-const wasStopping = row.start === null && row.failingMs < stoppingMs;
-// Only a shutdown of its hosts keeps the problem of a service open for this long.
-const isAfterReboot = row.paused === 'deregistered' && gapMs > deregisteredMs && isStarting(row) && row.causes.length > 0;
-return wasStopping || isAfterReboot ? { ...row, start } : row;
-}
+  const gapMs = at.elapsedMs - row.countedElapsedMs;
+  if (row.ended === null) {
+    const wasStopping = row.start === null && row.failingMs < stoppingMs;
+    // Only a shutdown of its hosts keeps the problem of a service open for this long.
+    const isAfterReboot =
+      row.paused === 'deregistered' && gapMs > deregisteredMs && isStarting(row) && row.causes.length > 0;
+    return wasStopping || isAfterReboot ? { ...row, start } : row;
+  }
   const isInStart = start !== null && at.elapsedMs < start.elapsedMs + start.periodMs;
   if (row.ended.status === 'passing' || row.ended.status === 'alive') {
     return gapMs <= reopenMs && !isInStart && !isStarting(row) ? { ...row, start: null } : undefined;

@@ -27,9 +27,11 @@ export function updateService(change: ProblemChange, name: string): void {
   const known = state.problems.get('')?.get(name);
   const instances = catalog.discovery.of(name);
   if (instances === undefined) {
-const isRetired = change.events.some(({ Kind, Node }) => (Kind === 'node.left' || Kind === 'node.reaped') && !state.absentNodes.has(Node));
-if (isRetired) end(change, known, momentOf(change), '');
-else pause(change, known, 'deregistered', momentOf(change));
+    const isRetired = change.events.some(
+      ({ Kind, Node }) => (Kind === 'node.left' || Kind === 'node.reaped') && !state.absentNodes.has(Node),
+    );
+    if (isRetired) end(change, known, momentOf(change), '');
+    else pause(change, known, 'deregistered', momentOf(change));
     return;
   }
   const { up, down, maintenance, minimums } = instances;

@@ -97,7 +97,7 @@ export const operations = {
   'PUT /v1/agent/join/{address}': { summary: 'Join a cluster through one of its members.' },
   'PUT /v1/agent/leave': { summary: 'Leave the cluster and stop the agent.' },
   'PUT /v1/agent/force-leave/{node}': {
-    summary: 'Change a failed member to the state `left`.',
+    summary: 'Retire a failed or stopped node: its state is `left`, and its problems end.',
     query: { prune: 'Also remove it from the list of members.' },
   },
   'PUT /v1/agent/reload': {

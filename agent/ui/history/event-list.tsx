@@ -88,10 +88,14 @@ function Sentence({ event }: { event: HealthEvent }) {
         </>
       );
     case 'node.retired':
-return <>{node} was retired</>;
-case 'node.missing':
-return <>{node} is <b>missing</b></>;
-case 'service.changed':
+      return <>{node} was retired</>;
+    case 'node.missing':
+      return (
+        <>
+          {node} is <b>missing</b>
+        </>
+      );
+    case 'service.changed':
     case 'server.warning':
       return <>{output}</>;
     case 'server.warning_ended':

@@ -181,6 +181,8 @@ export class FakeServer implements Rpc {
         this.cursors.set(name, { name, offset, lag: this.lastOffset - offset, taken: false });
         return { offset };
       }
+      case 'node.retire':
+        return { isRetired: false };
       case 'cursor.remove':
         this.cursors.delete((params as { name: string }).name);
         return {};

@@ -2,82 +2,90 @@ import { expect, test } from 'vitest';
 import { ProblemsHarness } from './harness.ts';
 
 test.each([undefined, 2])('healthy deployments cause no lasting problem (min_passing %s)', (minPassing) => {
-const cluster = new ProblemsHarness();
-for (const round of [1, 1, 2, 3, 4, 5, 6]) {
-for (const id of [`a${round}`, `b${round}`]) {
-cluster.register('web', id, 'critical', minPassing === undefined ? {} : { minPassing });
-cluster.wait(5);
-cluster.set('web', id, 'passing');
-}
-cluster.wait(10);
-for (const id of [`a${round}`, `b${round}`]) {
-cluster.set('web', id, 'critical');
-cluster.wait(1);
-cluster.deregister('web', id);
-}
-cluster.wait(2);
-expect(cluster.lasting()).toEqual([]);
-}
-cluster.wait(800);
-expect(cluster.list()).toEqual([]);
+  const cluster = new ProblemsHarness();
+  for (const round of [1, 1, 2, 3, 4, 5, 6]) {
+    for (const id of [`a${round}`, `b${round}`]) {
+      cluster.register('web', id, 'critical', minPassing === undefined ? {} : { minPassing });
+      cluster.wait(5);
+      cluster.set('web', id, 'passing');
+    }
+    cluster.wait(10);
+    for (const id of [`a${round}`, `b${round}`]) {
+      cluster.set('web', id, 'critical');
+      cluster.wait(1);
+      cluster.deregister('web', id);
+    }
+    cluster.wait(2);
+    expect(cluster.lasting()).toEqual([]);
+  }
+  cluster.wait(800);
+  expect(cluster.list()).toEqual([]);
 });
 
-test.each([[2, true], [2, false], [45, true]])('a crash loop with pauses of %i s is one lasting problem (new ids: %s)', (seconds, hasNewIds) => {
-const cluster = new ProblemsHarness();
-for (let round = 0; round < 4; round++) {
-cluster.wait(seconds);
-const id = hasNewIds ? `a${round}` : 'a';
-cluster.register('web', id, 'pending');
-cluster.set('web', id, 'critical');
-cluster.wait(15);
-cluster.deregister('web', id);
-}
-expect(cluster.list('check')).toMatchObject([{ isStarting: false, criticalMs: 60_000, ended: null }]);
+test.each([
+  [2, true],
+  [2, false],
+  [45, true],
+])('a crash loop with pauses of %i s is one lasting problem (new ids: %s)', (seconds, hasNewIds) => {
+  const cluster = new ProblemsHarness();
+  for (let round = 0; round < 4; round++) {
+    cluster.wait(seconds);
+    const id = hasNewIds ? `a${round}` : 'a';
+    cluster.register('web', id, 'pending');
+    cluster.set('web', id, 'critical');
+    cluster.wait(15);
+    cluster.deregister('web', id);
+  }
+  expect(cluster.list('check')).toMatchObject([{ isStarting: false, criticalMs: 60_000, ended: null }]);
 });
 
 test('short failures add up to one problem, and a later failure is a new one', () => {
-const cluster = new ProblemsHarness();
-cluster.addCheck('web', 'disk');
-for (const pause of [5, 5, 100, 0]) {
-cluster.set('web', 'disk', 'critical');
-cluster.wait(2);
-cluster.set('web', 'disk', 'passing');
-cluster.wait(pause);
-}
-expect(cluster.list().map(({ criticalMs }) => criticalMs)).toEqual([6_000, 2_000]);
+  const cluster = new ProblemsHarness();
+  cluster.addCheck('web', 'disk');
+  for (const pause of [5, 5, 100, 0]) {
+    cluster.set('web', 'disk', 'critical');
+    cluster.wait(2);
+    cluster.set('web', 'disk', 'passing');
+    cluster.wait(pause);
+  }
+  expect(cluster.list().map(({ criticalMs }) => criticalMs)).toEqual([6_000, 2_000]);
 });
 
 test('a failure that arrives together with its recovery has its real duration', () => {
-const cluster = new ProblemsHarness();
-cluster.addCheck('web', 'disk');
-const record = { kind: 'check.status', check: 'disk', output: '', cause: 'check' } as const;
-cluster.send('web', { ...record, status: 'critical', ageMs: 50_000 }, { ...record, status: 'passing', ageMs: 10_000 });
-expect(cluster.lasting()).toMatchObject([{ criticalMs: 40_000, ended: { status: 'passing' } }]);
+  const cluster = new ProblemsHarness();
+  cluster.addCheck('web', 'disk');
+  const record = { kind: 'check.status', check: 'disk', output: '', cause: 'check' } as const;
+  cluster.send(
+    'web',
+    { ...record, status: 'critical', ageMs: 50_000 },
+    { ...record, status: 'passing', ageMs: 10_000 },
+  );
+  expect(cluster.lasting()).toMatchObject([{ criticalMs: 40_000, ended: { status: 'passing' } }]);
 });
 
 test('a warning that turns critical keeps its id and gets a new severity offset', () => {
-const cluster = new ProblemsHarness();
-cluster.addCheck('web', 'disk', { status: 'warning' });
-const { id, offset } = cluster.open()[0]!;
-cluster.wait(5);
-cluster.set('web', 'disk', 'critical');
-expect(cluster.open()).toMatchObject([{ id, severityOffset: offset + 1, failingMs: 5_000, criticalMs: 0 }]);
+  const cluster = new ProblemsHarness();
+  cluster.addCheck('web', 'disk', { status: 'warning' });
+  const { id, offset } = cluster.open()[0]!;
+  cluster.wait(5);
+  cluster.set('web', 'disk', 'critical');
+  expect(cluster.open()).toMatchObject([{ id, severityOffset: offset + 1, failingMs: 5_000, criticalMs: 0 }]);
 });
 
 test('the start period applies again after a reboot, whatever the wall clock does', () => {
-const cluster = new ProblemsHarness();
-cluster.addCheck('web', 'db', { definition: { StartPeriodMs: 120_000 } });
-cluster.set('web', 'db', 'critical', { sinceRestartMs: 10_000 });
-cluster.timeMs -= 3_600_000;
-cluster.wait(109);
-expect(cluster.lasting()).toEqual([]);
-cluster.wait(1);
-expect(cluster.lasting()).toHaveLength(1);
+  const cluster = new ProblemsHarness();
+  cluster.addCheck('web', 'db', { definition: { StartPeriodMs: 120_000 } });
+  cluster.set('web', 'db', 'critical', { sinceRestartMs: 10_000 });
+  cluster.timeMs -= 3_600_000;
+  cluster.wait(109);
+  expect(cluster.lasting()).toEqual([]);
+  cluster.wait(1);
+  expect(cluster.lasting()).toHaveLength(1);
 });
 
 test('a built-in check has no start period and takes no service out of discovery', () => {
-const cluster = new ProblemsHarness();
-cluster.register('web', 'a', 'passing');
-cluster.addCheck('web', '_agent_disk', { status: 'critical' });
-expect(cluster.open()).toMatchObject([{ check: '_agent_disk', isStarting: false }]);
+  const cluster = new ProblemsHarness();
+  cluster.register('web', 'a', 'passing');
+  cluster.addCheck('web', '_agent_disk', { status: 'critical' });
+  expect(cluster.open()).toMatchObject([{ check: '_agent_disk', isStarting: false }]);
 });

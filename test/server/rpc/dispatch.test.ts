@@ -5,7 +5,7 @@ import { isExpected } from '../../../proto/errors.ts';
 import type { ParamsOf, RpcMethod, RpcPeer } from '../../../proto/rpc.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
-import { identityOf, membershipOf } from '../fsm-harness.ts';
+import { checkOf, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
 import { observed } from '../liveness/fixtures.ts';
 import { deleteToken, management, putToken, tokenOf, writeNode } from './tokens.ts';
 
@@ -222,4 +222,20 @@ test('the signature of an incident gives no right to name a node or a check', as
   const params = { incident: 'x', node, check: 'disk', by: 'me', signature: 'x' };
   const answer = shared.leader.handlers!.calls['notify.acknowledge'](params, peers.anonymous);
   await expect(until(shared.cluster, answer)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+});
+
+test('the list of problems names no node or service that the token may not read', async () => {
+  const { cluster, leader } = await start();
+  const service = { kind: 'service.put', revision: 1, observedAtMs: 0, service: serviceOf('shop') } as const;
+  const records = [service, put(2, checkOf('disk', { status: 'critical' }))];
+  await until(cluster, leader.consensus.raftNode.propose({ kind: 'journal', v: 1, ...journal, records }));
+  await until(
+    cluster,
+    putToken(leader.rpc, 'shop', [{ ...operatorRule('read'), resource: 'service', name: 'shop' }]),
+  );
+  const list = (token: string) => until(cluster, leader.rpc.call('problems.list', {}, { token }));
+  expect(await list('db-1')).toMatchObject({ problems: [], services: [] });
+  expect(await list('web-1')).toMatchObject({ problems: [{ check: 'disk' }], services: [] });
+  expect(await list('shop')).toMatchObject({ problems: [{ kind: 'service' }] });
+  expect(JSON.stringify(await list('shop'))).not.toContain(node);
 });

@@ -22,11 +22,16 @@ function filled(): FsmHarness {
   const service = { kind: 'service.put', revision: 1, observedAtMs: 0, service: serviceOf('shop') } as const;
   harness.journal('web-1', [service, put(2, checkOf('http'))]);
   harness.failed('web-1');
-harness.journal('db-1', [put(1, checkOf('a', { status: 'critical' })), turned(2, 'a', 'passing'), turned(3, 'a', 'critical'), put(4, checkOf('b', { status: 'pending' }))]);
-harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: true });
-harness.alive('db-2');
-harness.commit({ kind: 'node.left', v: 1, node: 'db-2', life: 1, cause: 'leave' });
-harness.commit({ kind: 'node.reap', v: 1, node: 'db-2', life: 1 });
+  harness.journal('db-1', [
+    put(1, checkOf('a', { status: 'critical' })),
+    turned(2, 'a', 'passing'),
+    turned(3, 'a', 'critical'),
+    put(4, checkOf('b', { status: 'pending' })),
+  ]);
+  harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: true });
+  harness.alive('db-2');
+  harness.commit({ kind: 'node.left', v: 1, node: 'db-2', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.reap', v: 1, node: 'db-2', life: 1 });
   for (const body of operatorSettings) harness.commit(body);
   harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 1 }, { client: 'c', key: 'k' });
   harness.commit({
@@ -133,7 +138,8 @@ test('a restore brings back the rows of every table that is restored, and raises
     'banned',
     'outage',
     'serverWarning',
-'earlierProblem','retiringNode',
+    'earlierProblem',
+    'retiringNode',
     'restoring',
     'staged',
   ]);
