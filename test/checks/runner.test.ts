@@ -417,13 +417,14 @@ test('a paused agent does not expire a TTL check or mark a result as stale when 
 });
 
 test('after a restart, changes have the time since then until the check passes', async () => {
-const before = host();
-before.runner.put(define({ ttl: '1m' }));
-before.runner.setStatus('web', 'passing', '', 'ttl');
-const { runner, clock, changes } = host();
-runner.restore(before.runner.save());
-runner.put(define({ ttl: '1m' }));
-await clock.settleFor(5_000);
-for (const status of ['critical', 'passing', 'critical'] as const) runner.setStatus('web', status, '', 'ttl');
-expect(changes.map(({ sinceRestartMs }) => sinceRestartMs)).toEqual([5_000, undefined, undefined]);
+  const before = host();
+  before.runner.put(define({ ttl: '1m' }));
+  before.runner.setStatus('web', 'passing', '', 'ttl');
+  const { runner, clock, changes } = host();
+  runner.restore(before.runner.save());
+  runner.put(define({ ttl: '1m' }));
+  await clock.settleFor(5_000);
+  for (const status of ['critical', 'passing', 'critical'] as const)
+    runner.setStatus('web', status, '', 'ttl');
+  expect(changes.map(({ sinceRestartMs }) => sinceRestartMs)).toEqual([5_000, undefined, undefined]);
 });

@@ -3,8 +3,8 @@ import { Resolver } from 'node:dns/promises';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { HealthEvent } from '../../proto/schema/event.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
-import { type HealthEvent } from '../../proto/schema/event.ts';
 
 let fleet: TestFleet;
 let server: TestAgent;
@@ -25,8 +25,8 @@ async function start(name: string, config: object): Promise<TestAgent> {
 }
 
 async function nodesWith(kind: string): Promise<string[]> {
-const events = (await server.get<HealthEvent[]>('/v1/events?after=0')) ?? [];
-return events.filter(({ Kind }) => Kind === kind).map(({ Node }) => Node);
+  const events = (await server.get<HealthEvent[]>('/v1/events?after=0')) ?? [];
+  return events.filter(({ Kind }) => Kind === kind).map(({ Node }) => Node);
 }
 
 function waitFor(node: string, kind: string) {
@@ -38,7 +38,7 @@ test('a host that is shut down is missing until force-leave, and one that leaves
   const stopped = await start('stopped', { missing_after: '2s' });
   await leaving.fetch('PUT', '/v1/agent/leave');
   await waitFor('leaving', 'node.left');
-  await stopped.process.kill('SIGTERM');
+  stopped.process.signal('SIGTERM');
   await waitFor('stopped', 'node.missing');
   expect(await nodesWith('node.missing')).toEqual(['stopped']);
   expect((await server.fetch('PUT', '/v1/agent/force-leave/stopped')).status).toBe(200);

@@ -59,9 +59,10 @@ export function readDefinitions(
   reportForbiddenScripts(tree, checks, options, problems);
   const definitions = services.map(({ definition }) => definition);
   reportRelativePrograms(checks, problems);
-// Other files may have services. A file of Consul's is left alone unless it is known to affect one.
-const mayHideServices = ({ tree }: Placed<CheckDefinition>) => services.length > 0 || (!options.complete && /\.ya?ml$/.test(tree.at.file));
-suggestNotifyOnly(alone.filter(mayHideServices), problems);
+  // Other files may have services. A file of Consul's is left alone unless it is known to affect one.
+  const mayHideServices = ({ tree }: Placed<CheckDefinition>) =>
+    services.length > 0 || (!options.complete && /\.ya?ml$/.test(tree.at.file));
+  suggestNotifyOnly(alone.filter(mayHideServices), problems);
   reportDependencies(checks, definitions, options.complete, problems);
   return {
     checks: alone.map(({ definition }) => definition).filter((check) => kept.has(check)),
