@@ -224,7 +224,9 @@ export class RaftNode {
       this.#input((raft) => {
         // After a pause, this read can arrive before the overdue tick. There may be a new leader by now.
         if (this.#ticker.isLate) raft.expireLease();
-        raft.read(context, mode === 'consistent' ? 'index' : 'lease');
+        // Followers wait for the end of a lease in their own ticks, and may have a lower `raft_multiplier`.
+        const usesLease = mode === 'default' && this.#limits.tickMs <= defaults.tickMs;
+        raft.read(context, usesLease ? 'lease' : 'index');
       });
     });
   }

@@ -199,3 +199,21 @@ test('a stopped server rejects every request with the reason', async () => {
   expect(() => raftNode.transferLeadership('other')).toThrow('agent is stopping');
   expect(raftNode.status()).toMatchObject({ term, membership: { voters: [leader.id] } });
 });
+
+test.each([
+  [100, true],
+  [500, false],
+])('with ticks of %i ms, a leader answers a read without its followers: %s', async (tickMs, usesLease) => {
+  const cluster = new TestCluster('multiplier');
+  const leader = await cluster.grow(3, { consensus: { tickMs } });
+  await cluster.settle(2_000);
+  for (const other of othersOf(cluster, leader)) other.process.pause();
+  let isAnswered = false;
+  void leader.rpc
+    .call('catalog.query', { query: { of: 'nodes' }, mode: 'default', maxStaleMs: null })
+    .then(() => {
+      isAnswered = true;
+    });
+  await cluster.settle(50);
+  expect(isAnswered).toBe(usesLease);
+});
