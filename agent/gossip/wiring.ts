@@ -130,8 +130,8 @@ export function wireGossip(options: GossipOptions) {
       onSuspicionTimeout: (suspicion) => failureConfirmation.onSuspicionTimeout(suspicion),
     },
   });
-  const failureConfirmation = new FailureConfirmation({ ...core, memberUpdates });
   const directPings = new DirectPings(core);
+  const failureConfirmation = new FailureConfirmation({ ...core, memberUpdates, directPings });
   const probeLoop = new ProbeLoop({
     ...core,
     memberUpdates,

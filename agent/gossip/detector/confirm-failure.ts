@@ -6,6 +6,7 @@
  *   again after `restartGraceMs`. Two members are required because one may have a firewall in between that refuses.
  */
 import type { Timer } from '../../../proto/host.ts';
+import type { DirectPings } from './direct-pings.ts';
 import type { MemberUpdates } from './member-updates.ts';
 import { Probe, type ProbeOptions, type ProbeResult, refusalsRequired } from './probe.ts';
 import type { LocalFailure, Suspicion } from './suspicion.ts';
@@ -19,6 +20,7 @@ const deafTimeouts = 2;
 
 export interface FailureConfirmationOptions extends Omit<ProbeOptions, 'target' | 'mode' | 'onDone'> {
   readonly memberUpdates: MemberUpdates;
+  readonly directPings: DirectPings;
 }
 
 export class FailureConfirmation {
@@ -26,6 +28,7 @@ export class FailureConfirmation {
   readonly #graceTimers = new Map<number, Timer>();
   readonly #probes = new Map<number, Probe>();
   readonly #earlyProbes = new Map<number, Probe>();
+  #pingedOthersMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: FailureConfirmationOptions) {
     this.#options = options;
@@ -37,6 +40,10 @@ export class FailureConfirmation {
       memberUpdates.declareFailed({ suspicion, reason: 'timeout', evidence: null });
       return;
     }
+    if (this.#isDeaf(suspicion)) this.#pingOthers();
+    // The timeout comes only once, so its probe replaces one for a closed port, which may end without a decision.
+    this.#probes.get(suspicion.number)?.stop();
+    this.#probes.delete(suspicion.number);
     this.#probe(suspicion, (result) => {
       if (result.answered) {
         // The ping told it of the suspicion, so it is about to refute.
@@ -82,6 +89,8 @@ export class FailureConfirmation {
       if (suspicion === undefined) return;
       this.#probe(suspicion, (result) => {
         if (isRefused(result)) this.#declareFailed(suspicion, result);
+        // The helpers may be down or cut off. The next probe picks others.
+        else if (!result.answered && result.refusedMs !== null) this.onPortClosed(number, result.refusedMs);
       });
     });
     this.#graceTimers.set(number, timer);
@@ -107,6 +116,20 @@ export class FailureConfirmation {
     return members.order.some(
       (other) => other !== localNode.number && other !== number && members.state(other) === 'alive',
     );
+  }
+
+  /** The silence may only mean that UDP is blocked and the last probes went to members that are gone. An answer ends it. */
+  #pingOthers(): void {
+    const { awareness, config, directPings, localNode, members, timers } = this.#options;
+    if (directPings.isFull || timers.nowMs() - this.#pingedOthersMs < config.probeIntervalMs) return;
+    this.#pingedOthersMs = timers.nowMs();
+    const isAlive = (other: number) => other !== localNode.number && members.state(other) === 'alive';
+    for (const other of members.pickRandom(config.indirectChecks, isAlive)) {
+      const { name, endpoint } = members.record(other);
+      directPings.ping(name, endpoint, (result) => {
+        if (result === 'answered') awareness.onTcpAck(timers.nowMs());
+      });
+    }
   }
 
   #probe(suspicion: Suspicion, onDone: (result: ProbeResult) => void): void {

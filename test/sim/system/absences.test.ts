@@ -70,3 +70,25 @@ test('a copy that takes a new node id is back at once, and does not wait for the
   await clock.settleFor(500);
   expect(copy.api?.facts.nodeId ?? copiedId).not.toBe(copiedId);
 });
+
+test('a killed agent is found by its closed port although the first helpers do not answer', async () => {
+  const { system, clock, exitsOfClients } = await start();
+  system.clients[0]!.end('kill');
+  await clock.settleFor(600);
+  const repair = system.cut(system.hosts, system.hosts, { traffic: ['gossip-udp'] });
+  await clock.settleFor(1_100);
+  repair();
+  await clock.settleFor(700);
+  expect(exitsOfClients()).toEqual(['a1 failed']);
+});
+
+test('a suspicion that times out during a probe of the closed port still ends in a failure', async () => {
+  const { system, clock } = await start();
+  const [killed] = system.clients;
+  killed!.end('kill');
+  await clock.settleFor(600);
+  system.cut(system.hosts, system.hosts, { traffic: ['gossip-udp'] });
+  await clock.settleFor(70_000);
+  const states = system.hosts.filter(({ up }) => up).map(({ api }) => api!.membership.member('a1')?.state);
+  expect(new Set(states)).toEqual(new Set(['failed']));
+});

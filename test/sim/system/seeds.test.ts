@@ -45,3 +45,7 @@ test('seed 34: the checks of a host that started without a leader are in the cat
     agents: 14,
     faults: ['loseQuorum', 'stopHost', 'startHost'],
   }));
+
+/** Regression: the observer had heard from nobody, and postponed the failure although it reached another server over TCP. */
+test('seed 5: a server that is off for 20 s is logged despite splits, blocked UDP and a lost quorum', () =>
+  expectConvergence({ seed: 5, minutes: 3 }));

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { FailureConfirmation } from '../../../../agent/gossip/detector/confirm-failure.ts';
+import { DirectPings } from '../../../../agent/gossip/detector/direct-pings.ts';
 import { MemberUpdates } from '../../../../agent/gossip/detector/member-updates.ts';
 import { ProbeLoop } from '../../../../agent/gossip/detector/probe-loop.ts';
 import { LocalNodeUpdates } from '../../../../agent/gossip/detector/refute.ts';
@@ -24,7 +25,8 @@ function make(options: HarnessOptions = {}) {
       onDead: ignore,
     },
   });
-  const failureConfirmation = new FailureConfirmation({ ...core, memberUpdates });
+  const directPings = new DirectPings(core);
+  const failureConfirmation = new FailureConfirmation({ ...core, memberUpdates, directPings });
   const answered: string[] = [];
   const reaped: ReapedNode[] = [];
   const probeLoop = new ProbeLoop({
