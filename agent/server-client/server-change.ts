@@ -4,7 +4,7 @@
  */
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Random, Timer } from '../../proto/host.ts';
-import { Notifier } from '../../proto/notifier.ts';
+import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { RpcConnection } from '../../proto/rpc/client.ts';
 import type { Rpc, ServerStatus } from '../../proto/rpc.ts';
 
@@ -22,12 +22,21 @@ const rebalanceMsMax = 120_000;
 const drainMs = 10_000;
 /** An assigned server that is more Raft entries behind the current one is still catching up. */
 const lagEntriesMax = 250;
+/**
+ * All agents see an election, a slow server or a new one at the same time. So for each member above `smallCluster`, searches and
+ * changes are spread over this much more time: 10 s and 24 s with 5,000 members.
+ */
+const spreadMsPerMember = { search: 2, rebalance: 5 };
+const smallCluster = 200;
 
 export type ServerConnection = Rpc & Pick<RpcConnection, 'usable' | 'peer' | 'onUnusable' | 'close'>;
 
 export interface ServerChangeHost<Server> {
   readonly clock: Clock;
   readonly random: Random;
+  /** Aborts when the agent stops. */
+  readonly signal: AbortSignal;
+  memberCount(): number;
   current(): ServerConnection | undefined;
   /** All servers but the current one, in the order to try. */
   others(): readonly Server[];
@@ -83,8 +92,9 @@ export class ServerChange<Server> {
   /** Call this after a connection and after a change of the members. */
   rebalanceLater(): void {
     const { clock, random, current } = this.#host;
-    if (current() === undefined) return;
-    this.#rebalanceTimer ??= clock.after(this.#rebalanceMs * (1 + random.unit()), () => {
+    if (current() === undefined || this.#rebalanceTimer !== undefined) return;
+    const spreadMs = this.#rebalanceMs + this.#spreadMs('rebalance');
+    this.#rebalanceTimer = clock.after(this.#rebalanceMs + spreadMs * random.unit(), () => {
       this.#rebalanceTimer = undefined;
       void this.#rebalance();
     });
@@ -93,6 +103,10 @@ export class ServerChange<Server> {
   stop(): void {
     this.#rebalanceTimer?.cancel();
     this.#watchTimer?.cancel();
+  }
+
+  #spreadMs(of: keyof typeof spreadMsPerMember): number {
+    return Math.max(0, this.#host.memberCount() - smallCluster) * spreadMsPerMember[of];
   }
 
   #watch(): void {
@@ -106,8 +120,11 @@ export class ServerChange<Server> {
   }
 
   async #search(from: ServerConnection, noLeader: 'suspected' | 'reported'): Promise<void> {
-    const { clock, current, others } = this.#host;
-    const isNeeded = async () => noLeader === 'reported' || (await statusWithLeader(from)) === undefined;
+    const { clock, current, others, random, signal } = this.#host;
+    const spreadMs = this.#spreadMs('search');
+    if (spreadMs > 0) await sleep(clock, spreadMs * random.unit(), signal);
+    const isCertain = noLeader === 'reported' && spreadMs === 0;
+    const isNeeded = async () => isCertain || (await statusWithLeader(from)) === undefined;
     if (others().length === 0 || !(await isNeeded())) {
       this.#searchMs = searchMsMin;
       return;

@@ -46,6 +46,8 @@ export interface ServerPoolPorts {
   servers(): readonly KnownServer[];
   /** Name of the server that this agent should use. Default: any. */
   assignedServer?(): string | undefined;
+  /** Number of members in gossip. Default: few. */
+  memberCount?(): number;
   /** Why gossip knows no servers, if there is a reason; otherwise ''. */
   noServersReason?(): string;
   /** Last known servers from disk; used while gossip knows none. */
@@ -94,6 +96,8 @@ export class ServerPool implements Rpc {
     this.#change = new ServerChange({
       clock: ports.clock,
       random: ports.random,
+      signal: this.#abort.signal,
+      memberCount: () => ports.memberCount?.() ?? 0,
       current: () => this.#current?.connection,
       others: () => this.#inOrder().filter(isOther),
       assigned: () => {

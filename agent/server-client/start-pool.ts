@@ -53,6 +53,7 @@ export function startPool(ports: StartPoolPorts): ServerPool {
     random,
     servers: () => knownServers(membership, ports.datacenter),
     assignedServer: () => assignedServer(membership, ports.datacenter, ports.node),
+    memberCount: () => membership.members().length,
     noServersReason: () => otherDatacenterReason(membership, ports.datacenter),
     savedServers: ports.savedServers,
     connect: async (address, signal) => {

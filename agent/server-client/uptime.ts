@@ -1,4 +1,4 @@
-/** For how long this agent has run without a pause. The leader asks that before it logs a past failure that a member reports. */
+/** For how long this agent has run without a pause. The leader asks that before it logs a past absence that a member reports. */
 import type { Clock, Timer } from '../../proto/host.ts';
 
 const intervalMs = 4_000;

@@ -200,3 +200,36 @@ test('the pool changes the server while one without a leader still holds a call'
   await clock.settleFor(2_000);
   expect(pool.status().used!.name).not.toBe(first);
 });
+
+test('in a large cluster, an election or a new assignment does not make all agents connect at once', async () => {
+  const clock = new VirtualClock();
+  const servers = new FakeServers();
+  let assigned = 's1';
+  const pools = Array.from(
+    { length: 100 },
+    (_, seed) =>
+      new ServerPool({
+        clock,
+        random: new SeededRandom(seed),
+        connect: (address) => servers.connect(address),
+        servers: () => servers.known('s1', 's2', 's3'),
+        assignedServer: () => assigned,
+        memberCount: () => 5_000,
+        savedServers: [],
+      }),
+  );
+  servers.answers['leader.time'] = () => {
+    throw new ExpectedError('NO_LEADER');
+  };
+  for (const pool of pools) void fails(pool.call('leader.time', {}));
+  await clock.settleFor(1_000);
+  servers.answers.status = () => ({ ...statusOf(2), leader: 's1:8300' });
+  await clock.settleFor(40_000);
+  expect(servers.connections.get('s2')!.splice(0).length).toBeLessThan(25);
+  assigned = 's2';
+  for (const pool of pools) pool.serversChanged();
+  await clock.settleFor(8_000);
+  expect(servers.connections.get('s2')!.length).toBeLessThan(25);
+  await clock.settleFor(25_000);
+  expect(servers.connections.get('s2')).toHaveLength(100);
+});
