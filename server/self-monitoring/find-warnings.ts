@@ -75,8 +75,13 @@ function deliveryWarning(
 ): WarningDraft | null {
   const { isOpen, ...draft } = draftOf(leader, 'delivery', name, leader.id);
   const health = delivery.health.get(name);
-  if (health === undefined)
-    return isOpen && notifyTask.mayHaveWaiting(name) ? { ...draft, output: '' } : null;
+  if (health === undefined) {
+    // Rejected notifications do not wait. The warning itself is then the next attempt.
+    const isUnsent = findOpenWarning(leader.state(), draft)?.receivers.some(
+      (each) => each.name === name && each.sent === 0,
+    );
+    return isUnsent || (isOpen && notifyTask.mayHaveWaiting(name)) ? { ...draft, output: '' } : null;
+  }
   const { sinceMs, failedSenders, lastFailure } = health;
   if (sinceMs === null) return null;
   const haveAllTried = delivery.senders().every((id) => failedSenders.has(id));

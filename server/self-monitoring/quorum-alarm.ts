@@ -2,6 +2,7 @@
  * Notifies the receivers in `on_quorum_loss` when the cluster has made no progress for a minute (see `progress-probes.ts`). Nothing can
  * be written to Raft then. So the servers take turns in the order of their ids, and each asks the others what they have delivered.
  */
+import { setMaxListeners } from 'node:events';
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
@@ -50,6 +51,8 @@ export class QuorumAlarm {
   readonly #partlyNotified = new Set<string>();
   readonly #stopped = new AbortController();
   #progress: { readonly period: string; readonly atMs: number } | null = null;
+  /** Another server has reported progress. The leader probes only voters, and may not reach this one. */
+  #hasHeardOfProgress = false;
   #stalledMs = 0;
   #checkedMs = 0;
   /** Number of other voters that answered the last check. */
@@ -63,6 +66,8 @@ export class QuorumAlarm {
   #isExiting = false;
 
   constructor(options: QuorumAlarmOptions, saved: SentAlarms) {
+    // The request to each receiver listens to it.
+    setMaxListeners(0, this.#stopped.signal);
     this.#saved = saved;
     this.#options = options;
     this.#partial = new PartialDeliveries(options.clock);
@@ -129,7 +134,7 @@ export class QuorumAlarm {
     this.#answers = answered.filter(Boolean).length;
     if (this.#stalledMs < askAfterMs) {
       // A server that has just started does not know yet whether the quorum is back.
-      if (this.#progress === null || this.#isExiting) return;
+      if ((this.#progress === null && !this.#hasHeardOfProgress) || this.#isExiting) return;
       this.#notifiedByOthers.clear();
       for (const name of this.#partlyNotified) this.#notified.add(name);
       this.#partlyNotified.clear();
@@ -151,6 +156,7 @@ export class QuorumAlarm {
         .rpc(server)
         .call('server.progress', {}, { timeoutMs: checkMs });
       if (ageMs !== null) this.#stalledMs = Math.min(this.#stalledMs, ageMs);
+      this.#hasHeardOfProgress ||= ageMs !== null && ageMs < askAfterMs;
       for (const name of notified) this.#notifiedByOthers.add(name);
       return true;
     } catch (error) {

@@ -127,3 +127,21 @@ test('recipients that got quorum_lost while another one was deferred also get qu
   const toAll = receivers.received.filter(({ kind, accepted }) => kind.startsWith('quorum') && !accepted);
   expect(toAll.map(({ kind }) => kind)).toEqual(['quorum_lost', 'quorum_back']);
 });
+
+test('a new leader keeps the heartbeat off until a receiver that rejects everything accepts again', async () => {
+  const { cluster, receivers, leader } = await startServers(3);
+  const { answer } = receivers;
+  receivers.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+  const body = setCheck('web', 'critical');
+  await until(cluster, leader.rpc.call('catalog.write', { body, idempotencyKey: null }));
+  await cluster.settle(110_000);
+  receivers.pings.length = 0;
+  leader.process.pause();
+  await cluster.settle(4_000);
+  leader.process.resume();
+  await cluster.settle(120_000);
+  expect(receivers.pings).toEqual([]);
+  receivers.answer = answer;
+  await cluster.settle(80_000);
+  expect(receivers.pings).not.toEqual([]);
+});

@@ -80,3 +80,39 @@ test.each([1, 3])(
     );
   },
 );
+
+test('a restarted server ends its alarm when it learns of progress only from another follower', async () => {
+  const { system, leader, followers, wait, told } = await startSystem();
+  const [server, other] = followers;
+  system.cut([server!], [leader], { traffic: ['rpc'] });
+  const repair = system.cut([server!], [other!], { traffic: ['rpc'] });
+  await wait(100);
+  server!.end('kill');
+  server!.start();
+  await wait(5);
+  repair();
+  await wait(60);
+  expect(told().filter((text) => text.startsWith('quorum'))).toEqual(['quorum_lost', 'quorum_back']);
+});
+
+test.each([1, 3])('a pause of all hosts for an hour raises no alarm with %i servers', async (count) => {
+  const { system, wait, told, hasHeartbeat } = await startSystem(count);
+  for (const host of system.hosts) host.pause();
+  await wait(3_600);
+  for (const host of system.hosts) host.resume();
+  expect(await hasHeartbeat()).toBe(true);
+  expect(told()).toEqual([]);
+});
+
+test('a rolling restart that always hits the leader raises no alarm', async () => {
+  const { system, wait, told } = await startSystem(5);
+  for (const _ of system.servers) {
+    const leader = system.leader!;
+    leader.stop();
+    await wait(5);
+    leader.start();
+    await wait(4.9);
+  }
+  await wait(60);
+  expect(told()).toEqual([]);
+});
