@@ -42,9 +42,9 @@ export class PastAbsences {
 
   /** Null if it has to be tried again. */
   async #verify(facts: AbsenceFacts): Promise<AbsenceFacts | null> {
-    const { node, state, untilAgoMs } = facts.absence;
-    // A leave is the agent's own message, and agents of Consul and Serf cannot be asked.
-    const asksAgent = state === 'failed' && this.#context.gossip.member(node)?.isRollcall !== false;
+    const { node, untilAgoMs } = facts.absence;
+    // Also for a leave: gossip can bring an old one again. Agents of Consul and Serf cannot be asked.
+    const asksAgent = this.#context.gossip.member(node)?.isRollcall !== false;
     const [{ answers, isEnough }, uptimeMs] = await Promise.all([
       askServers(this.#context, facts.row!, { ping: false }),
       asksAgent ? this.#uptimeMs(node) : null,

@@ -31,6 +31,7 @@ export class Reachability {
   readonly #paths = new Map<string, BrokenPath>();
   /** Nodes with the warning, and the hosts that it names; '' if an earlier leader wrote it. */
   readonly #warned = new Map<string, string>();
+  #updatedMs = 0;
 
   /** Runs until `signal` aborts at the end of the term. */
   constructor(context: LivenessContext, signal: AbortSignal) {
@@ -76,7 +77,10 @@ export class Reachability {
     }
     // New paths count for the choice of the side. Otherwise the first host to report a broken one could get the warning.
     const paths = [...this.#paths.values()];
-    const lasting = new Set(paths.filter(isLasting).flatMap(({ pair }) => pair));
+    // An older report keeps a warning, but starts none: the network may have been repaired since.
+    const reported = paths.filter(({ lastMs }) => lastMs >= this.#updatedMs);
+    this.#updatedMs = nowMs;
+    const lasting = new Set(reported.filter(isLasting).flatMap(({ pair }) => pair));
     const pairs = paths.map(({ pair }) => pair);
     const wanted = hostsToWarn(pairs, (host) => this.#rank(host));
     const changed = [...wanted].filter(

@@ -329,3 +329,19 @@ test('an older answer of a server without a leader does not replace a newer one 
   dns.clock.runFor(1_000);
   expect((await dns.ask('web.service.consul')).answers).toHaveLength(1);
 });
+
+test.each([
+  ['_agent_reachability', 1],
+  ['disk', 0],
+])('with only_passing, a host with the warning %s has %i answers', async (id, count) => {
+  const dns = await DnsHarness.create({ onlyPassing: true });
+  dns.instances('web', 1);
+  const { callServers } = dns;
+  dns.callServers = async (params) => {
+    const answer = await callServers(params);
+    const { checks } = answer.rows;
+    const warning = { ...checks[0]!, id, serviceId: '', status: 'warning' as const };
+    return { ...answer, rows: { ...answer.rows, checks: [...checks, warning] } };
+  };
+  expect((await dns.ask('web.service.consul')).answers).toHaveLength(count);
+});

@@ -200,3 +200,10 @@ test('the pause of a leader that has kept its term is written', async () => {
   await absences.receive([absenceOf(20_000, 2_000)], false);
   expect(harness.newEvents()).toHaveLength(2);
 });
+
+test('an old leave that gossip brings again is not written for an agent that ran all the time', async () => {
+  const uptime = async () => ({ runningMs: 35_000 });
+  const leave = { ...absenceOf(7_000, 1_000), state: 'left', evidence: null } as const;
+  await new PastAbsences({ ...context, uptime }).receive([leave], true);
+  expect(harness.newEvents()).toEqual([]);
+});

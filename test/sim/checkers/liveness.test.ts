@@ -36,3 +36,21 @@ test('a host that stops while it is cut off must be in the log, as failed or as 
   expect(history.compare([joined, failed(20_000)], 60_000)).toBe('');
   expect(history.compare([joined], 60_000)).toContain('does not have it');
 });
+
+const outage = (atMs: number) => [failed(atMs), event(atMs + 5_000, 'node.recovered', 'failed', 'alive')];
+
+test.each([
+  ['an earlier cut does not excuse a failure that is logged twice', [10], [105, 115], 'but it did not'],
+  ['the failure of a later cut does not replace a missing one', [200], [205], 'does not have it'],
+  ['nor does it replace one that is missing during a cut', [95, 200], [205], 'does not have it'],
+])('%s', (_, cutSeconds, loggedSeconds, difference) => {
+  const history = new NodeHistory('web');
+  history.left('failed', 100_000);
+  history.returned(130_000);
+  for (const second of cutSeconds) {
+    history.cutOff.set(true, second * 1_000);
+    history.cutOff.set(false, (second + 10) * 1_000);
+  }
+  const events = [joined, ...loggedSeconds.flatMap((second) => outage(second * 1_000))];
+  expect(history.compare(events, 300_000)).toContain(difference);
+});

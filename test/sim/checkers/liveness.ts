@@ -3,19 +3,15 @@
  * gone is logged in time, also while the network has faults.
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { wallStartMs } from '../machine/clock.ts';
-import { isNodeState, type NodeHistory, timeOf, verdictMs } from './node-history.ts';
+import { explains, isNodeState, type NodeHistory, timeOf } from './node-history.ts';
 
 /** Time to log a host that is gone. Servers that have all restarted elect a leader, and then give the hosts a minute to join. */
 const loggedMs = 80_000;
 
 /** Why this `node.failed` is false; '' if it is true. */
 export function falseFailure({ absences, cutOff }: NodeHistory, event: HealthEvent): string {
-  const { Offset, Node, ObservedAt } = event;
-  const timesMs = [timeOf(event), Date.parse(ObservedAt) - wallStartMs];
-  const isTrue = [...absences, ...cutOff.list].some(({ fromMs, untilMs }) =>
-    timesMs.some((atMs) => fromMs <= atMs + 1 && atMs <= untilMs + verdictMs),
-  );
+  const { Offset, Node } = event;
+  const isTrue = [...absences, ...cutOff.list].some((period) => explains(period, event));
   return isTrue
     ? ''
     : `event ${Offset} says that ${Node} failed, but it ran and reached a majority of the servers`;

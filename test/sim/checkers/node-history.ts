@@ -13,7 +13,7 @@ export interface Absence extends Period {
 }
 
 /** A failure may be logged this long after its end: the last attempts to reach the host must time out first. */
-export const verdictMs = 10_000;
+const verdictMs = 10_000;
 
 /** An absence of this length must be in the event log: time for failure detection, confirmation and the leader's proposal. */
 const detectedMs = { failed: 20_000, left: 5_000 } as const;
@@ -116,15 +116,16 @@ export class NodeHistory {
       const { Kind, To, Offset } = event;
       if (Kind !== 'node.failed' && Kind !== 'node.left') continue;
       const absence = [...missing].findLast(({ kind, fromMs }) => kind === To && fromMs <= timeOf(event) + 1);
-      if (absence !== undefined) missing.delete(absence);
-      else if (To !== 'failed' || !this.cutOff.overlaps(0, timeOf(event)))
-        return `event ${Offset} says that ${this.name} ${To}, but it did not`;
+      const isOfCut = To === 'failed' && this.cutOff.list.some((cut) => explains(cut, event));
+      if (isOfCut && (absence === undefined || !explains(absence, event))) continue;
+      if (absence === undefined) return `event ${Offset} says that ${this.name} ${To}, but it did not`;
+      missing.delete(absence);
     }
     for (const absence of missing) {
       const { kind, fromMs, untilMs } = absence;
       // The servers see one failure, from the start of the cut on, whatever the host does meanwhile.
       const isCutOff = this.cutOff.overlaps(fromMs - verdictMs, fromMs + 1_000);
-      if (isCutOff && isAbsentSince(events, fromMs)) continue;
+      if (isCutOff && isAbsentDuring(events, absence)) continue;
       const neededMs = detectedMs[isCutOff ? 'failed' : kind];
       if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < neededMs) continue;
       // A short return may be missing too. The event log then has two absences as one.
@@ -170,10 +171,23 @@ export class NodeHistory {
   }
 }
 
-/** Whether the log has the node as absent at this time or later. */
-function isAbsentSince(events: readonly HealthEvent[], fromMs: number): boolean {
-  const last = events.findLast(({ Kind }) => isNodeState(Kind));
-  return last !== undefined && (last.To !== 'alive' || (last.From !== '' && timeOf(last) >= fromMs));
+/** Whether the log has the node as absent at some time of this period, or because of it. */
+function isAbsentDuring(events: readonly HealthEvent[], { fromMs, untilMs }: Period): boolean {
+  const states = events.filter(({ Kind }) => isNodeState(Kind));
+  return states.some((exit, index) => {
+    const next = states[index + 1];
+    const lastsUntilThen = next === undefined || timeOf(next) >= fromMs;
+    return exit.To !== 'alive' && Math.min(...timesOf(exit)) <= untilMs + verdictMs && lastsUntilThen;
+  });
+}
+
+/** Whether a failure was observed or logged in this period or right after it. */
+export function explains({ fromMs, untilMs }: Period, event: HealthEvent): boolean {
+  return timesOf(event).some((atMs) => fromMs <= atMs + 1 && atMs <= untilMs + verdictMs);
+}
+
+function timesOf(event: HealthEvent): number[] {
+  return [timeOf(event), Date.parse(event.ObservedAt) - wallStartMs];
 }
 
 /** Virtual milliseconds. */

@@ -46,6 +46,8 @@ const pollMs = 500;
 const slowMs = 10_000;
 /** The system must remain converged for this time. */
 const stableMs = 2_000;
+/** A ping that was sent before a repair has timed out and is in the catalog after this time; see docs/liveness.md. */
+const lastPingMs = 5_000;
 
 export async function runSystemSeed(options: SystemRunOptions): Promise<SystemRunResult> {
   const random = new SeededRandom(`size of ${options.seed}`);
@@ -80,6 +82,7 @@ class SystemRun {
   readonly #durationMs: number;
   #rounds = 0;
   #slowestMs = 0;
+  #repairedMs = Number.NEGATIVE_INFINITY;
 
   constructor(system: WholeSystem, { minutes, faults }: SystemRunOptions) {
     this.#system = system;
@@ -131,6 +134,7 @@ class SystemRun {
     const leftMs = Math.max(0, this.#durationMs - clock.nowMs());
     await clock.settleFor(random.pick(holdMs.filter((ms) => ms <= leftMs)) + random.between(0, 10_000));
     const affected = this.#faults.heal();
+    this.#repairedMs = clock.nowMs();
     if (random.chance(0.4)) return;
     await clock.settleFor(random.between(0, random.pick([3_000, 3_000, 25_000])));
     this.#faults.changeLeader(affected);
@@ -162,6 +166,9 @@ class SystemRun {
     this.#system.note(`converged after ${tookMs / 1_000} s`);
     await clock.settleFor(stableMs);
     const later = await stateDifference(this.#system);
+    // The warning is about the fault, and still has to end in time.
+    if (later.includes('_agent_reachability') && fromMs + tookMs < this.#repairedMs + lastPingMs)
+      return this.#converge(extraMs - tookMs - stableMs);
     violations.check(
       later === '',
       'convergence',
