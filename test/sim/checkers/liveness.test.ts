@@ -6,7 +6,7 @@ import { NodeHistory } from './node-history.ts';
 
 function event(atMs: number, Kind: string, From: string, To: string): HealthEvent {
   const Time = new Date(wallStartMs + atMs).toISOString();
-  return { Offset: atMs, Kind, Node: 'web', From, To, Time, ObservedAt: Time } as HealthEvent;
+  return { Offset: atMs, Kind, Node: 'web', From, To, Time, ObservedAt: '' } as HealthEvent;
 }
 
 const joined = event(0, 'node.joined', '', 'alive');

@@ -187,7 +187,7 @@ export function explains({ fromMs, untilMs }: Period, event: HealthEvent): boole
 }
 
 function timesOf(event: HealthEvent): number[] {
-  return [timeOf(event), Date.parse(event.ObservedAt) - wallStartMs];
+  return [timeOf(event), Date.parse(event.ObservedAt || event.Time) - wallStartMs];
 }
 
 /** Virtual milliseconds. */
