@@ -18,7 +18,7 @@ const deregisteredMs = 30_000;
 /** A start period that has not led to a passing result continues after a deregistration of up to this length. */
 const slowRestartMs = 5 * 60_000;
 /** A shorter failure before a restart is a part of stopping, and the restart gets a start period. */
-const stoppingMs = 3_000;
+export const stoppingMs = 3_000;
 const keepEndedMs = 10 * 60_000;
 const earlierMax = 10_000;
 export const outputLengthMax = 2_000;

@@ -1,10 +1,10 @@
 /** What is wrong: a function of the replicated state and the time. Its cost follows the number of problems, not of checks. */
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
 import type { State } from '../fsm/state.ts';
-import { openWarnings, type ServerWarning } from '../fsm/tables/server-warnings.ts';
+import { openWarnings } from '../fsm/tables/server-warnings.ts';
 import { counted, isFailing, isStarting } from './lifecycle.ts';
+import { serverProblem } from './servers.ts';
 import { newestRows, type ProblemRow } from './state.ts';
-import { subjectOf } from './subject.ts';
 
 /** Most rows have ended, and those do not change with time. */
 const unchanging = new WeakMap<ProblemRow, Problem>();
@@ -27,39 +27,36 @@ export function listProblems(
 }
 
 function problemOf(row: ProblemRow, toWallMs: number): Problem {
-  const { subject, start, countedElapsedMs: _counted, expiresElapsedMs: _expires, ...fields } = row;
+  const { subject, start } = row;
   const kindOnNode = subject.check === '' ? 'node' : 'check';
+  // Written out key by key, which is many times faster than merging the two objects.
   return {
-    ...subject,
-    ...fields,
+    node: subject.node,
+    service: subject.service,
+    serviceName: subject.serviceName,
+    check: subject.check,
+    checkName: subject.checkName,
+    tags: subject.tags,
+    datacenter: subject.datacenter,
+    labels: subject.labels,
+    meta: subject.meta,
+    key: row.key,
+    id: row.id,
+    status: row.status,
+    output: row.output,
+    offset: row.offset,
+    severityOffset: row.severityOffset,
+    sinceMs: row.sinceMs,
+    criticalSinceMs: row.criticalSinceMs,
+    failingMs: row.failingMs,
+    criticalMs: row.criticalMs,
+    paused: row.paused,
+    isMarked: row.isMarked,
+    causes: row.causes,
+    ended: row.ended,
     kind: subject.node === '' ? 'service' : kindOnNode,
     severity: row.status === 'warning' ? 'warning' : 'critical',
     isStarting: isStarting(row),
     startPeriodUntilMs: start && start.elapsedMs + start.periodMs + toWallMs,
-  };
-}
-
-function serverProblem({ catalog }: Readonly<State>, warning: ServerWarning, wallMs: number): Problem {
-  const { node, output, offset, sinceMs } = warning;
-  return {
-    ...subjectOf(catalog, node),
-    kind: 'server',
-    key: `server ${warning.kind} ${warning.subject}`,
-    id: `${offset}`,
-    severity: 'warning',
-    status: 'warning',
-    output,
-    offset,
-    severityOffset: offset,
-    sinceMs,
-    criticalSinceMs: null,
-    failingMs: Math.max(0, wallMs - sinceMs),
-    criticalMs: 0,
-    paused: '',
-    isStarting: false,
-    startPeriodUntilMs: null,
-    isMarked: false,
-    causes: [],
-    ended: null,
   };
 }

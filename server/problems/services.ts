@@ -14,6 +14,7 @@ import {
   type ProblemChange,
   pause,
   put,
+  stoppingMs,
 } from './lifecycle.ts';
 import type { ProblemRow } from './state.ts';
 import { subjectOf } from './subject.ts';
@@ -69,17 +70,16 @@ function failService(
   summary: string,
 ): void {
   const at = momentOf(change);
-  const down = [...instances.down].sort(byPlace);
-  const blockers = [...new Set(down.slice(0, causesMax).flatMap(({ blockers }) => blockers))].slice(
-    0,
-    causesMax,
-  );
+  const down = firstOf(instances.down);
+  const blockers = [...new Set(down.flatMap(({ blockers }) => blockers))].slice(0, causesMax);
   const causes = blockers.flatMap((check) => problemOf(change, check)?.key ?? []);
   const output = [summary, ...blockers.slice(0, namedCausesMax).map(causeText)].join('\n');
-  const first = down[0] ?? [...instances.up, ...instances.maintenance].sort(byPlace)[0]!;
-  const { untilMs, periodMs } = startPeriod(change, instances);
+  const first = down[0] ?? firstOf([...instances.up, ...instances.maintenance])[0]!;
+  const current = known !== undefined && isFailing(known) ? counted(known, at.elapsedMs) : undefined;
+  const hasStarted = current !== undefined && !isStarting(current);
+  const isLasting = hasStarted && current.failingMs >= stoppingMs;
+  const { untilMs, periodMs } = isLasting ? { untilMs: 0, periodMs: 0 } : startPeriod(change, instances);
   const start = untilMs > at.elapsedMs ? { elapsedMs: at.elapsedMs, periodMs: untilMs - at.elapsedMs } : null;
-  const hasStarted = known !== undefined && isFailing(known) && !isStarting(counted(known, at.elapsedMs));
   const row = fail(
     change,
     { subject: serviceSubject(change, first.row), status: 'critical', output, start, causes },
@@ -149,6 +149,19 @@ function serviceSubject(
     labels,
     meta,
   };
+}
+
+/** The first `causesMax` in order. Sorting thousands at each change of an outage would take too long. */
+function firstOf(instances: Iterable<Instance>): Instance[] {
+  let first: Instance[] = [];
+  let last: Instance | undefined;
+  for (const instance of instances) {
+    if (last !== undefined && byPlace(last, instance) < 0) continue;
+    if (first.push(instance) < 2 * causesMax) continue;
+    first = first.sort(byPlace).slice(0, causesMax);
+    last = first.at(-1);
+  }
+  return first.sort(byPlace).slice(0, causesMax);
 }
 
 function byPlace({ row: a }: Instance, { row: b }: Instance): number {

@@ -7,11 +7,12 @@ import { plannedOf } from '../fsm/planned-suppression.ts';
 import { findOpenWarning, openWarnings, type WarningDraft } from '../fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import type { NotifyTask } from '../notify/notify-task.ts';
+import { namesOf } from '../problems/servers.ts';
 import { Delivery } from './delivery.ts';
 import { findWarnings, type MonitorContext } from './find-warnings.ts';
 import { sendHeartbeats } from './heartbeat.ts';
 import { ProgressProbes } from './progress-probes.ts';
-import { namesOf, WarningSender } from './warning-sender.ts';
+import { WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
 /** A failure of a receiver is forgotten when nothing has waited for it and nothing was tried for this time. */

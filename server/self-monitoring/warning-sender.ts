@@ -6,6 +6,7 @@ import type { ServerWarning } from '../fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import type { Alert, Notification, Receiver } from '../notify/notification.ts';
 import { notificationOf } from '../notify/text/render.ts';
+import { namesOf, severityOf } from '../problems/servers.ts';
 import type { Delivery } from './delivery.ts';
 
 const retryMs = 5_000;
@@ -13,18 +14,6 @@ const rejectedRetryMs = 60_000;
 /** The servers differ for a while whenever a change is rolled out. */
 const configDelayMs = 300_000;
 const unauthorizedRetryMs = 120_000;
-
-/** What silences match, and what the title says. */
-export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'node' | 'subject'>) {
-  const names = {
-    voter: 'Raft voter',
-    disk: 'Free space of data_dir',
-    delivery: `Delivery to ${subject}`,
-    notify: 'Notifications',
-    config: 'Configuration of notifications',
-  };
-  return { node, service: '', check: `_server_${kind}`, name: names[kind] };
-}
 
 /** For one term. */
 export class WarningSender {
@@ -107,8 +96,7 @@ export class WarningSender {
     } = this.#leader;
     const { offset, sinceMs } = warning;
     const isEnd = number === 2;
-    // With these two, failures are already going unnoticed.
-    const severity = warning.kind === 'delivery' || warning.kind === 'notify' ? 'critical' : 'warning';
+    const severity = severityOf(warning);
     const alert: Alert = {
       ...namesOf(warning),
       status: isEnd ? 'passing' : severity,

@@ -49,3 +49,13 @@ test('in a random history the list agrees with the catalog, and with a server th
   }
   expect(other.events).toEqual(cluster.events);
 });
+
+test('a receiver that cannot be reached is a critical problem of the servers', () => {
+  const cluster = new ProblemsHarness();
+  cluster.apply({
+    kind: 'warning.begin',
+    v: 1,
+    warning: { kind: 'delivery', subject: 'ops', node: 's1', output: '', receivers: [] },
+  });
+  expect(cluster.open('server')).toMatchObject([{ check: '_server_delivery', severity: 'critical' }]);
+});

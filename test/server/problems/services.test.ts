@@ -50,3 +50,15 @@ test('instances that move from host to host and never pass are a lasting problem
   }
   expect(cluster.lasting()).toMatchObject([{ kind: 'service' }]);
 });
+
+test('the causes of a large outage are those of the first 100 nodes, in whatever order they failed', () => {
+  const cluster = new ProblemsHarness();
+  const nodes = Array.from({ length: 330 }, (_, at) => `web-${(at * 7) % 330}`);
+  for (const node of nodes) cluster.register(node, 'a', 'critical');
+  expect(cluster.open('service')[0]!.causes).toEqual(
+    nodes
+      .sort()
+      .slice(0, 100)
+      .map((node) => `${node}/a`),
+  );
+});
