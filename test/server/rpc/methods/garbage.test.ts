@@ -32,6 +32,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'server.list',
     'silence.list',
     'outage.list',
+    'problems.list',
     'notify.status',
     'notify.failed',
     'notify.retry',
