@@ -22,7 +22,7 @@ export function plannedOf(state: Readonly<State>, alert: Named, nowMs: number): 
 }
 
 /** Consul's maintenance mode of the node or of the service. It lasts while the node is shut down. */
-function maintenanceOf(
+export function maintenanceOf(
   { catalog, absentNodes }: Readonly<State>,
   { node, service }: Named,
 ): PlannedSuppression | null {

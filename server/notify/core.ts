@@ -1,337 +1,133 @@
 /**
- * Decides which notifications to send. It does no I/O and reads no clock: the leader gives it events, the time and the answers of the
+ * The notifications of one leader. It does no I/O and reads no clock: the leader gives it the state, the time and the answers of the
  * receivers, writes its records to Raft and sends what it returns.
  *
- *     event ──▶ incident ──▶ notice ──▶ saved in Raft ──▶ sent ──▶ result saved in Raft
+ *     problems ──▶ reconcile ──▶ notice ──▶ saved in Raft ──▶ sent ──▶ result saved in Raft
  *
  * A notice is saved before it is sent. So the next leader sends the same text with the same key if it does not know whether this
  * one was delivered.
  */
-
+import { isDeepStrictEqual } from 'node:util';
 import type { ReceiverStatus } from '../../proto/rpc.ts';
-import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
-import {
-  incidentKey,
-  type RecordBatch,
-  recordsOf,
-  type SavedIncident,
-  type SavedRecords,
-} from '../fsm/tables/notify.ts';
-import type { HealthView } from './health-view.ts';
-import type { Draft } from './incidents/draft.ts';
-import type { Incident, ReceiverTraits } from './incidents/incident.ts';
-import { Incidents } from './incidents/incidents.ts';
-import type { Lane } from './incidents/lane.ts';
-import type { Now } from './incidents/now.ts';
-import { Problems } from './incidents/problems.ts';
-import { digestOf, transitionOf } from './incidents/transitions.ts';
-import type { DeliveryResult } from './notification.ts';
-import { type Attempt, Outbox } from './outbox.ts';
-import {
-  type FailedNotice,
-  type Notice,
-  type Position,
-  type ReceiverCounts,
-  type RecentNotification,
-  RecordChanges,
-} from './records.ts';
+import type { State } from '../fsm/state.ts';
+import type { Incident, RecordBatch } from '../fsm/tables/notify.ts';
+import { listProblems } from '../problems/list.ts';
+import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
+import { alertsMax } from './notification.ts';
+import { type Now, never } from './now.ts';
+import { reconcile } from './reconcile/reconcile.ts';
+import type { Notified, ReceiverInput } from './reconcile/types.ts';
+import { notifiedOf, type Position, RecordChanges } from './records.ts';
+import { withCurrentNames } from './renamed-receivers.ts';
 
-export interface CorePorts {
+export interface CoreOptions extends DeliveriesOptions {
   readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
-  readonly receivers: readonly ReceiverTraits[];
-  readonly logId: string;
-  readonly health: HealthView;
-  /** A number in [0, 1). */
-  random(): number;
+  state(): Readonly<State>;
 }
 
-const recentMax = 100;
-const failedMax = 1_000;
-/** The position is written with other records, or after this time. */
-const savePositionMs = 60_000;
+/** `reconcile` looks at all problems, so with many of them it pauses between calls, and the leader has time for other work. */
+const pause = { fromProblems: 100, perProblemMs: 0.2, maxMs: 2_000 };
+
+/** A receiver that was removed has no routes. Its incidents stay until they end, because it may be configured again. */
+const removedReceiver: Omit<ReceiverInput, 'name'> = {
+  refreshMs: null,
+  refreshResolvedMs: 0,
+  ungrouped: true,
+  isForPeople: false,
+  waitingMax: never,
+  outbox: { count: 0, isWaiting: () => false },
+};
 
 export class NotifyCore {
-  readonly #ports: CorePorts;
-  readonly #incidents: Incidents;
-  readonly #outboxes: ReadonlyMap<string, Outbox>;
-  readonly #counts = new Map<string, ReceiverCounts>();
-  readonly #failed = new Map<number, FailedNotice>();
+  readonly deliveries: Deliveries;
+  readonly #options: CoreOptions;
+  readonly #receivers: readonly ReceiverInput[];
   readonly #changes = new RecordChanges();
-  readonly #touched = new Set<Incident>();
-  /** Sequence of the newest notice that is in Raft. Later ones must not be sent yet. */
-  #savedSequence = 0;
-  #now: Now = { elapsedMs: 0, wallMs: 0 };
-  #position: Position;
-  #savedOffset: number;
-  #savedMs: number;
-  /** Nodes to compare with the catalog; `all` after events were skipped. */
-  #toCompare: Set<string> | 'all' | null = 'all';
-  #isPositionNew = false;
+  #notified: Notified;
+  #offset: number;
+  /** Cluster times of the last call of `reconcile` and of the next one. */
+  #reconciledMs = -never;
+  #dueMs = 0;
+  #pausedUntilMs = 0;
 
-  constructor(ports: CorePorts, records: SavedRecords, now: Now) {
-    this.#ports = ports;
-    this.#now = now;
-    this.#position = (records.get('position') as Position | undefined) ?? { offset: 0, sequence: 0 };
-    this.#savedOffset = this.#position.offset;
-    this.#savedMs = now.elapsedMs;
-    this.#outboxes = new Map(ports.receivers.map(({ name }) => [name, new Outbox(ports.random)]));
-    const byName = new Map(ports.receivers.map((receiver) => [receiver.name, receiver]));
-    this.#incidents = new Incidents({
-      ...ports,
-      problems: new Problems(records, this.#changes),
-      incidentId: (problemId, lane) => this.#incidentId(problemId, lane),
-      isOverloaded: (name) => this.#outbox(name).count >= byName.get(name)!.waitingMax,
-      isWaiting: ({ receiver, lane }) => this.#outbox(receiver).isWaiting(lane.name),
-      notify: (incident, draft) => this.#notify(incident, draft),
-      refresh: (incident, draft) =>
-        this.#outbox(incident.receiver).refresh(this.#noticeOf(incident, draft, 0)),
-      forget: (incident) => {
-        this.#touched.delete(incident);
-        if (incident.number > 0) this.#changes.remove(incidentKey(incident));
-      },
-    });
-    this.#load(records);
+  /** Continues from the records of the last leader. */
+  constructor(options: CoreOptions, now: Now) {
+    const { notify, events } = options.state();
+    const records = withCurrentNames(notify, options.receivers, this.#changes);
+    this.#options = options;
+    this.#notified = notifiedOf(records);
+    this.#offset = (records.get('position') as Position | undefined)?.offset ?? events.last;
+    this.deliveries = new Deliveries(options, records, this.#changes, now);
+    const { outboxes } = this.deliveries;
+    const names = new Set([...this.#notified.incident.values()].map(({ receiver }) => receiver));
+    this.#receivers = [
+      ...options.receivers.map((traits) => ({ ...traits, outbox: outboxes.get(traits.name)! })),
+      ...[...names].filter((name) => !outboxes.has(name)).map((name) => ({ ...removedReceiver, name })),
+    ];
   }
 
-  /** Offset of the last event that was taken into account. */
+  /** Offset of the newest event whose change of the state was taken into account. */
   get offset(): number {
-    return this.#position.offset;
+    return this.#offset;
   }
 
-  /** Takes the events in order. */
-  take(events: readonly HealthEvent[], now: Now): void {
-    this.#now = now;
-    for (const event of events) {
-      const transition = transitionOf(event);
-      if (transition !== null) this.#incidents.apply(transition, now);
-      // Its checks may have had a problem all the time, for which there is no new event.
-      if (transition?.kind === 'nodeBack' && this.#toCompare !== 'all') {
-        this.#toCompare = (this.#toCompare ?? new Set()).add(event.Node);
-      }
-      this.#position = { ...this.#position, offset: event.Offset };
-    }
-  }
-
-  /** The events up to `offset` are not available: the catalog shows what has changed. */
-  skip(offset: number): void {
-    this.#position = { ...this.#position, offset };
-    this.#toCompare = 'all';
-    this.#isPositionNew = true;
-  }
-
-  /** Has to be called when the catalog is at `offset`. Does nothing unless events were skipped or a node has returned. */
-  compare(now: Now): void {
-    const toCompare = this.#toCompare;
-    if (toCompare === null) return;
-    this.#toCompare = null;
-    this.#now = now;
-    const { health } = this.#ports;
-    if (toCompare === 'all') {
-      for (const open of this.#incidents.failing()) {
-        const transition = health.stateOf(open);
-        if (transition !== null && transition.kind !== 'problem') this.#incidents.apply(transition, now);
-      }
-      for (const problem of health.problems()) this.#incidents.apply(problem, now);
-    } else {
-      for (const node of toCompare) {
-        for (const problem of health.problems(node)) this.#incidents.apply(problem, now);
-      }
-    }
-  }
-
-  /** The records to write to Raft; null when there is nothing to write. `saved` has to be called when that is done. */
+  /** The records to write to Raft, or null. `deliveries.saved` has to be called when that is done, before the next `run`. */
   run(now: Now): readonly RecordBatch[] | null {
-    this.#now = now;
-    this.#incidents.run(now);
-    const isOld = now.elapsedMs - this.#savedMs >= savePositionMs && this.offset !== this.#savedOffset;
-    if (this.#changes.isEmpty && this.#touched.size === 0 && !isOld && !this.#isPositionNew) return null;
-    for (const incident of this.#touched) this.#changes.put(incidentKey(incident), incident.save());
-    this.#touched.clear();
-    this.#changes.put('position', this.#position);
-    this.#isPositionNew = false;
-    this.#savedOffset = this.offset;
-    this.#savedMs = now.elapsedMs;
-    return this.#changes.take();
+    if (this.#reconcileMs() <= now.elapsedMs) this.#reconcile(now);
+    this.deliveries.combine(now);
+    const position: Position = { offset: this.#offset, sequence: this.deliveries.sequence };
+    if (!this.#changes.isEmpty) this.#changes.put('position', position);
+    return this.takeChanges();
   }
 
-  /** The records of `run` are in Raft, so its notices can be sent. `take`, `compare` and `run` must not be called in between. */
-  saved(): void {
-    this.#savedSequence = this.#position.sequence;
+  /** As `run`, but only with the results of deliveries. */
+  takeChanges(): readonly RecordBatch[] | null {
+    return this.#changes.isEmpty ? null : this.#changes.take();
   }
 
-  /** What to send now. */
-  toSend(now: Now): Attempt[] {
-    const attempts = [...this.#outboxes.values()].flatMap((outbox) =>
-      outbox.take(now.elapsedMs, this.#savedSequence),
-    );
-    return attempts.filter((attempt) => {
-      const start = this.#failedStartOf(attempt.notice)?.result;
-      if (start === undefined) return true;
-      const reason = `not sent, because the first notification failed: ${start.detail}`;
-      this.settle(attempt, start.title, { kind: 'rejected', reason }, now);
-      return false;
-    });
-  }
-
-  /** The answer of the receiver, or why there was none. */
-  settle(attempt: Attempt, title: string, result: DeliveryResult, now: Now): void {
-    const { notice, isRefresh } = attempt;
-    const outcome = this.#outboxes.get(notice.receiver)?.settle(attempt, result, now.elapsedMs) ?? 'retry';
-    if (outcome === 'retry' || isRefresh) return;
-    const { sequence, receiver, incident, number, kind } = notice;
-    const detail = result.kind === 'delivered' ? result.detail : result.reason;
-    this.#changes.remove(noticeKey(sequence), unitOf(notice));
-    const recent: RecentNotification = {
-      sequence,
-      receiver,
-      incident,
-      number,
-      kind,
-      title,
-      detail,
-      atMs: now.wallMs,
-      result: outcome,
-    };
-    this.#changes.put(`recent/${sequence % recentMax}`, recent);
-    const counts = this.#counts.get(receiver) ?? { delivered: 0, failed: 0 };
-    const next = { ...counts, [outcome]: counts[outcome] + 1 };
-    this.#counts.set(receiver, next);
-    this.#changes.put(`receiver/${receiver}`, next);
-    if (outcome === 'failed') this.#fail({ notice, result: recent });
-    else this.#forgetFailed(notice);
-  }
-
-  /** Sends failed notifications again, in order. Returns their number. */
-  retryFailed(): number {
-    const failed = [...this.#failed.values()].filter(({ notice }) => this.#outboxes.has(notice.receiver));
-    for (const { notice } of failed) {
-      this.#failed.delete(notice.sequence);
-      this.#changes.remove(failedKey(notice.sequence));
-      this.#enqueue(notice);
-    }
-    return failed.length;
-  }
-
-  /** When `run` or `toSend` have something to do, in time of the cluster. */
-  dueMs({ elapsedMs }: Now): number {
-    if (!this.#changes.isEmpty || this.#touched.size > 0) return elapsedMs;
-    const saveMs =
-      this.offset === this.#savedOffset ? Number.POSITIVE_INFINITY : this.#savedMs + savePositionMs;
-    const outboxes = [...this.#outboxes.values()].map((outbox) => outbox.dueMs(elapsedMs));
-    return Math.min(this.#incidents.dueMs, saveMs, ...outboxes);
+  /** When `run` or `deliveries.toSend` have something to do, in cluster time. */
+  dueMs(now: Now): number {
+    return this.#changes.isEmpty ? Math.min(this.#reconcileMs(), this.deliveries.dueMs(now)) : now.elapsedMs;
   }
 
   status(): ReceiverStatus[] {
-    return [...this.#outboxes].map(([name, outbox]) => ({
-      name,
-      ...(this.#counts.get(name) ?? { delivered: 0, failed: 0 }),
-      waiting: outbox.count,
-      oldestMs: outbox.oldestMs,
-      openIncidents: this.#incidents.countOpen(name),
-      reachable: !outbox.isUnreachable,
-      lastError: outbox.lastError,
+    const open = [...this.#notified.incident.values()].filter(({ hasEnded }) => !hasEnded);
+    return this.deliveries.status().map((status) => ({
+      ...status,
+      openIncidents: open.filter(({ receiver }) => receiver === status.name).length,
     }));
   }
 
-  #load(records: SavedRecords): void {
-    const notices = recordsOf<Notice>(records, 'notice').sort((a, b) => a.sequence - b.sequence);
-    for (const notice of notices) {
-      const outbox = this.#outboxes.get(notice.receiver);
-      if (outbox === undefined) this.#changes.remove(noticeKey(notice.sequence));
-      else outbox.add(notice);
-    }
-    // The last leader may have stopped between two batches, before it wrote the position.
-    this.#savedSequence = Math.max(this.#position.sequence, notices.at(-1)?.sequence ?? 0);
-    this.#position = { ...this.#position, sequence: this.#savedSequence };
-    const incidents = recordsOf<SavedIncident>(records, 'incident');
-    // A receiver may have been removed from the configuration.
-    const isUsable = ({ receiver, members }: SavedIncident) =>
-      this.#outboxes.has(receiver) && members.length > 0;
-    for (const saved of incidents) if (!isUsable(saved)) this.#changes.remove(incidentKey(saved));
-    this.#incidents.restore(incidents.filter(isUsable), this.#now);
-    const failed = recordsOf<FailedNotice>(records, 'failed').sort(
-      (a, b) => a.notice.sequence - b.notice.sequence,
-    );
-    for (const one of failed) this.#failed.set(one.notice.sequence, one);
-    for (const name of this.#outboxes.keys()) {
-      const counts = records.get(`receiver/${name}`) as ReceiverCounts | undefined;
-      if (counts !== undefined) this.#counts.set(name, counts);
-    }
+  #reconcileMs(): number {
+    const hasChanged = this.#options.state().events.last !== this.#offset;
+    return Math.max(hasChanged ? 0 : this.#dueMs, this.#pausedUntilMs);
   }
 
-  /** A single problem has the same id for all receivers. One problem can open several other incidents, so those need a suffix. */
-  #incidentId(problemId: string, { kind, name }: Lane): string {
-    const id = `${this.#ports.logId.slice(0, 8)}-${problemId}`;
-    return kind === 'single' ? id : `${id}-${digestOf(`${name} ${this.#position.sequence}`)}`;
-  }
-
-  #notify(incident: Incident, draft: Draft): void {
-    const sequence = this.#position.sequence + 1;
-    this.#position = { ...this.#position, sequence };
-    this.#touched.add(incident);
-    this.#enqueue(this.#noticeOf(incident, draft, sequence));
-  }
-
-  #noticeOf({ id, receiver, lane, number }: Incident, draft: Draft, sequence: number): Notice {
-    return {
-      ...draft,
-      sequence,
-      receiver,
-      lane: lane.name,
-      number,
-      incident: id,
-      createdMs: this.#now.wallMs,
-    };
-  }
-
-  #enqueue(notice: Notice): void {
-    this.#changes.put(noticeKey(notice.sequence), notice, unitOf(notice));
-    this.#outbox(notice.receiver).add(notice);
-  }
-
-  #fail(failed: FailedNotice): void {
-    const { sequence } = failed.notice;
-    this.#failed.set(sequence, failed);
-    this.#changes.put(failedKey(sequence), failed);
-    for (const oldest of this.#failed.keys()) {
-      if (this.#failed.size <= failedMax) break;
-      this.#failed.delete(oldest);
-      this.#changes.remove(failedKey(oldest));
-    }
-  }
-
-  /** For the end of an incident: its first notification, if that could not be delivered. */
-  #failedStartOf({ kind, receiver, incident }: Notice): FailedNotice | undefined {
-    if (kind !== 'resolved' && kind !== 'steady') return undefined;
-    return [...this.#failed.values()].find(
-      ({ notice }) => notice.receiver === receiver && notice.incident === incident && notice.number === 1,
-    );
-  }
-
-  /** A delivered notification replaces the failed ones of its incident. */
-  #forgetFailed({ receiver, incident }: Notice): void {
-    for (const [sequence, { notice }] of this.#failed) {
-      if (notice.receiver !== receiver || notice.incident !== incident) continue;
-      this.#failed.delete(sequence);
-      this.#changes.remove(failedKey(sequence));
-    }
-  }
-
-  #outbox(receiver: string): Outbox {
-    return this.#outboxes.get(receiver)!;
+  #reconcile(now: Now): void {
+    const { config, logId } = this.#options;
+    const state = this.#options.state();
+    const problems = listProblems(state, now);
+    const previous = { atMs: this.#reconciledMs, offset: this.#offset, sequence: this.deliveries.sequence };
+    const before = this.#notified;
+    const input = { problems, state, config, receivers: this.#receivers, logId, now, previous };
+    const { notified, notices, refreshes, dueMs } = reconcile(input, before);
+    this.#changes.putDifference('incident', before.incident, notified.incident, isSaved);
+    for (const notice of notices) this.deliveries.add(notice, now);
+    for (const notice of refreshes)
+      this.deliveries.outboxes.get(notice.receiver)!.refresh({ ...notice, sequence: 0 });
+    this.#changes.putDifference('progress', before.progress, notified.progress, isDeepStrictEqual);
+    this.#changes.putDifference('flap', before.flap, notified.flap, Object.is);
+    this.#notified = notified;
+    this.#offset = state.events.last;
+    this.#reconciledMs = now.elapsedMs;
+    this.#dueMs = dueMs;
+    const pauseMs = Math.min((problems.length - pause.fromProblems) * pause.perProblemMs, pause.maxMs);
+    this.#pausedUntilMs = now.elapsedMs + pauseMs;
   }
 }
 
-/** A notice is written together with its incident. */
-function unitOf({ receiver, incident }: Notice): string {
-  return incidentKey({ receiver, id: incident });
-}
-
-function noticeKey(sequence: number): string {
-  return `notice/${sequence}`;
-}
-
-function failedKey(sequence: number): string {
-  return `failed/${sequence}`;
+/** A large incident is written only with its notifications. The next leader reads the state of its members from the problems. */
+function isSaved(before: Incident, after: Incident): boolean {
+  return before === after || (after.members.length > alertsMax && before.number === after.number);
 }

@@ -40,6 +40,8 @@ export type NotificationKind =
   | 'acknowledged'
   /** A large share of the nodes or checks failed at once. */
   | 'outage'
+  /** Replaces notifications that have waited for a receiver that people read. `alerts` has the last state of each. */
+  | 'summary'
   /** This server has no quorum: sent without Raft. */
   | 'quorum_lost'
   | 'quorum_back'

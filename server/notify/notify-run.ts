@@ -1,4 +1,4 @@
-/** Reads the event log, writes the decisions of `core.ts` to Raft and sends the notifications, with one configuration and in one term. */
+/** Writes the decisions of `core.ts` to Raft and sends the notifications, with one configuration and in one term. */
 
 import { setMaxListeners } from 'node:events';
 import { isExpected } from '../../proto/errors.ts';
@@ -6,24 +6,24 @@ import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
-import type { StoredEvent } from '../events/event-cache.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
 import type { RecordBatch } from '../fsm/tables/notify.ts';
 import { NotifyCore } from './core.ts';
-import { healthView } from './health-view.ts';
-import type { ReceiverTraits } from './incidents/incident.ts';
-import type { Now } from './incidents/now.ts';
+import { unknownReceiver } from './deliveries.ts';
 import type { Receiver } from './notification.ts';
+import type { Now } from './now.ts';
 import type { Attempt } from './outbox.ts';
+import type { ReceiverTraits } from './reconcile/types.ts';
+import { destinationOf } from './renamed-receivers.ts';
 import { notificationOf } from './text/render.ts';
 
 export interface NotifyRunPorts {
   readonly clock: Clock;
   readonly random: Pick<Random, 'unit'>;
   readonly logger: Logger;
-  readonly events: Pick<EventLog, 'logId' | 'last' | 'gapAt' | 'read' | 'readRecent' | 'onAppend'>;
+  readonly events: Pick<EventLog, 'logId' | 'onAppend'>;
   state(): Readonly<State>;
   /** Time of the cluster in milliseconds. */
   elapsedMs(): number;
@@ -31,15 +31,10 @@ export interface NotifyRunPorts {
   propose(body: CommandBody): Promise<unknown>;
 }
 
-const page = { limit: 500, bytesMax: 1024 * 1024 };
-/** Older events are skipped, for example after `notify` was not configured for a while. Precise to the hour. */
-const behindMsMax = 3 * 60 * 60 * 1000;
 /** Time until a write is repeated that the servers did not accept. */
 const retryMs = 1_000;
 /** Failures of one receiver are logged at most this often. */
 const warningIntervalMs = 600_000;
-/** An idle run also makes passes, so that one that hangs can be told from it. */
-const waitMsMax = 10_000;
 /** Receivers that people read: more than this number of messages at once would not help them. */
 const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set([
   'slack',
@@ -57,21 +52,20 @@ export class NotifyRun {
   readonly #ports: NotifyRunPorts;
   readonly #config: NotifyConfig;
   #receivers: ReadonlyMap<string, Receiver> = new Map();
-  /** The last run failed, perhaps because of one of the events. */
-  readonly #skipsEvents: boolean;
   readonly #stopped = new AbortController();
   readonly #wake: Notifier;
   /** By receiver. */
   readonly #nextWarningMs = new Map<string, number>();
   #core: NotifyCore | null = null;
+  /** What the core was loaded from. A restore replaces this map. */
+  #records: State['notify'] | null = null;
   #sending = 0;
   /** No new notifications are sent until it stops, or reads the records in Raft again. */
   #ending: 'stop' | 'reload' | null = null;
 
-  constructor(ports: NotifyRunPorts, config: NotifyConfig, skipsEvents: boolean) {
+  constructor(ports: NotifyRunPorts, config: NotifyConfig) {
     this.#ports = ports;
     this.#config = config;
-    this.#skipsEvents = skipsEvents;
     this.#wake = new Notifier(ports.clock);
     // Each open request listens to it, and the outboxes limit their number.
     setMaxListeners(0, this.#stopped.signal);
@@ -83,7 +77,7 @@ export class NotifyRun {
   }
 
   retryFailed(): number {
-    const count = this.#core?.retryFailed() ?? 0;
+    const count = this.#core?.deliveries.retryFailed() ?? 0;
     this.#wake.notify();
     return count;
   }
@@ -118,7 +112,7 @@ export class NotifyRun {
     while (!signal.aborted) {
       this.#core = core;
       // After a restore, this core lacks the restored incidents and would notify their problems again.
-      if (this.#ending === null && (await this.#read(core))) this.#ending ??= 'reload';
+      if (this.#ports.state().notify !== this.#records) this.#ending ??= 'reload';
       const hasSaved = await this.#save(core);
       if (signal.aborted) return;
       if (this.#ending === null) this.#sendAll(core);
@@ -135,72 +129,29 @@ export class NotifyRun {
 
   /** Continues where the last leader has stopped. */
   #load(): NotifyCore {
-    const { state, random, events, logger } = this.#ports;
-    const { notify, events: count } = state();
-    const receivers = this.#config.receivers.map((config) =>
-      traitsOf(config, this.#receivers.get(config.name)!),
-    );
-    const core = new NotifyCore(
+    const { state, random, events } = this.#ports;
+    this.#records = state().notify;
+    return new NotifyCore(
       {
         config: this.#config,
-        receivers,
+        receivers: this.#config.receivers.map((config) =>
+          traitsOf(config, this.#receivers.get(config.name)!),
+        ),
         logId: events.logId,
-        health: healthView(state),
+        state,
         random: () => random.unit(),
+        onUnknownReceiver: (name) => this.#warn(name, unknownReceiver, 'failed'),
       },
-      notify,
       this.#now(),
     );
-    const firstUnread = count.hours.findLast(({ offset }) => offset <= core.offset + 1);
-    const isNew = !notify.has('position');
-    const isFarBehind =
-      firstUnread !== undefined && this.#ports.elapsedMs() - firstUnread.elapsedMs > behindMsMax;
-    if (isNew || this.#skipsEvents || (isFarBehind && core.offset < count.last)) {
-      if (!isNew) logger.info(`notifications: skipped old events from ${core.offset + 1} to ${count.last}`);
-      core.skip(count.last);
-    }
-    return core;
-  }
-
-  /** Reads all new events. Returns true after a gap: then the records in Raft may have changed too. */
-  async #read(core: NotifyCore): Promise<boolean> {
-    const { events, state } = this.#ports;
-    while (core.offset < events.last && !this.#stopped.signal.aborted) {
-      const gap = events.gapAt(core.offset + 1);
-      if (gap !== undefined) {
-        core.skip(gap.to);
-        return true;
-      }
-      const stored = await this.#page(core.offset);
-      if (stored.length === 0) core.skip(events.last);
-      else
-        core.take(
-          stored.map(({ event }) => event),
-          this.#now(),
-        );
-    }
-    // The catalog can be ahead of the event log for a moment.
-    if (core.offset === state().events.last) core.compare(this.#now());
-    return false;
-  }
-
-  /** `[]` when this server does not have the events. */
-  async #page(after: number): Promise<readonly StoredEvent[]> {
-    const { events } = this.#ports;
-    try {
-      return events.readRecent(after, page) ?? (await events.read(after, page));
-    } catch (error) {
-      if (isExpected(error, 'OFFSET_TRIMMED')) return [];
-      throw error;
-    }
   }
 
   /** Returns false when there was nothing to save. */
   async #save(core: NotifyCore): Promise<boolean> {
-    const batches = core.run(this.#now());
+    const batches = this.#ending === null ? core.run(this.#now()) : core.takeChanges();
     if (batches === null) return false;
     for (const batch of batches) await this.#write(batch);
-    core.saved();
+    core.deliveries.saved();
     return true;
   }
 
@@ -219,7 +170,7 @@ export class NotifyRun {
   }
 
   #sendAll(core: NotifyCore): void {
-    for (const attempt of core.toSend(this.#now())) {
+    for (const attempt of core.deliveries.toSend(this.#now())) {
       this.#sending += 1;
       void this.#send(core, attempt).finally(() => {
         this.#sending -= 1;
@@ -237,25 +188,24 @@ export class NotifyRun {
     const result = await this.#receivers.get(attempt.notice.receiver)!.send(notification, signal);
     // The next leader sends it again, with the same key.
     if (signal.aborted) return;
-    core.settle(attempt, notification.title, result, this.#now());
+    core.deliveries.settle(attempt, notification.title, result, this.#now());
     if (result.kind !== 'delivered') this.#warn(notification.receiver, result.reason);
   }
 
-  #warn(receiver: string, reason: string): void {
+  #warn(receiver: string, reason: string, command = 'status'): void {
     const { clock, logger } = this.#ports;
     if (clock.nowMs() < (this.#nextWarningMs.get(receiver) ?? 0)) return;
     this.#nextWarningMs.set(receiver, clock.nowMs() + warningIntervalMs);
     logger.warn(
-      `receiver ${receiver} did not accept a notification: ${reason}; see \`rollcall notify status\``,
+      `receiver ${receiver} did not accept a notification: ${reason}; see \`rollcall notify ${command}\``,
     );
   }
 
   async #wait(core: NotifyCore): Promise<void> {
-    if (this.#ending === null && core.offset < this.#ports.events.last) return;
     const now = this.#now();
     const waitMs = this.#ending === null ? core.dueMs(now) - now.elapsedMs : retryMs;
     // At least 1 ms, because the time of the cluster has no fractions.
-    await this.#wake.wait(Math.min(waitMsMax, Math.max(1, waitMs)), this.#stopped.signal);
+    await this.#wake.wait(Math.max(1, waitMs), this.#stopped.signal);
   }
 
   #now(): Now {
@@ -263,9 +213,19 @@ export class NotifyRun {
   }
 }
 
-function traitsOf({ name, type }: ReceiverConfig, receiver: Receiver): ReceiverTraits {
+function traitsOf(config: ReceiverConfig, receiver: Receiver): ReceiverTraits {
+  const { name, type } = config;
   const { refreshMs = null, refreshResolvedMs = 0, ungrouped = false } = receiver;
   const isForPeople = toPeople.has(type);
   const waitingMax = isForPeople ? waitingForPeopleMax : waitingForProgramsMax;
-  return { name, refreshMs, refreshResolvedMs, ungrouped, isForPeople, waitingMax };
+  return {
+    name,
+    refreshMs,
+    refreshResolvedMs,
+    ungrouped,
+    isForPeople,
+    waitingMax,
+    destination: destinationOf(config),
+    staysAcknowledged: type === 'pagerduty',
+  };
 }

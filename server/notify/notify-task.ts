@@ -27,7 +27,7 @@ export class NotifyTask {
   #run: NotifyRun | null = null;
   /** Null while this server is not the leader. */
   #delivery: ReceiverSource | null = null;
-  /** When a run last finished a pass over events and notifications. */
+  /** When a run last finished a pass over problems and notifications. */
   #passedMs = 0;
 
   constructor(ports: NotifyRunPorts, agent: NotifyPorts) {
@@ -75,13 +75,13 @@ export class NotifyTask {
     if (this.#run === run) this.#begin();
   }
 
-  #begin(isAfterFailure = false): void {
+  #begin(): void {
     if (this.#run === null) this.#passedMs = this.#ports.clock.nowMs();
     this.#run?.stop();
     this.#run = null;
     const config = this.#agent.config();
     if (this.#delivery === null || config === null || config.receivers.length === 0) return;
-    const run = new NotifyRun(this.#ports, config, isAfterFailure);
+    const run = new NotifyRun(this.#ports, config);
     this.#run = run;
     void this.#watch(run, config, this.#delivery);
   }
@@ -99,7 +99,7 @@ export class NotifyTask {
       if (!isExpected(error)) logger.error(`notifications have stopped: ${messageOf(error)}`, { stack });
       clock.after(restartMs, () => {
         // Null when this server is no longer the leader.
-        if (this.#run === run) this.#begin(!isExpected(error));
+        if (this.#run === run) this.#begin();
       });
     }
   }

@@ -2,7 +2,8 @@
  * Notices that wait to be delivered, for one receiver. Those of one lane are sent in order, the others do not wait for them.
  *
  * A notice that failed is sent again with back-off. When notices of many lanes fail without a success in between, the receiver is
- * probed with one notice at a time. After the first success all others follow.
+ * probed with one notice at a time. After the first success all others follow. A rate limit or wrong credentials start the probing
+ * at once. New critical problems are sent first.
  */
 import type { DeliveryResult } from './notification.ts';
 import type { Notice } from './records.ts';
@@ -28,6 +29,19 @@ const workingRetryMsMax = 4_000;
 /** Failed attempts in a row after which the status shows the receiver as unreachable, and after which it is probed. */
 const unreachableAfter = 3;
 const probingAfter = 10;
+/** Limits of the pause between probes. ntfy 2.11 allows a request every 5 s, and one with a wrong token every minute. */
+const refusedRetryMsMax = { rateLimited: 5_000, unauthorized: 240_000 };
+/** Under a rate limit, this number of notices is a backlog. */
+const limitedBacklog = 10;
+/** A mail that some recipients have is given up after this number of attempts if the next one waits for it. */
+const partialAttemptsMax = 6;
+
+export const summaryLane = '(summary)';
+
+/** Whether it reports a new critical problem. */
+export function isUrgent({ kind, severity }: Notice): boolean {
+  return severity === 'critical' && (kind === 'firing' || kind === 'outage' || kind === 'flapping');
+}
 
 export type Outcome = 'delivered' | 'failed' | 'retry';
 
@@ -35,6 +49,13 @@ export class Outbox {
   readonly #random: () => number;
   /** By lane, in order. */
   readonly #lanes = new Map<string, Waiting[]>();
+  /** The lanes with an urgent notice. */
+  readonly #urgent = new Set<Waiting[]>();
+  readonly #backlog: number;
+  /** No notice was added since the last `takeBacklog`. */
+  #isCombined = true;
+  /** Why the receiver refuses all requests. A rate limit is assumed to last until nothing waits. */
+  #refusal: keyof typeof refusedRetryMsMax | null = null;
   #count = 0;
   #sending = 0;
   /** Failed attempts since the last success. */
@@ -49,7 +70,9 @@ export class Outbox {
   /** Cluster time of the newest success. */
   #succeededMs = Number.NEGATIVE_INFINITY;
 
-  constructor(random: () => number) {
+  /** `backlog`: number of notices from which they are combined; infinite if they never are. */
+  constructor(random: () => number, backlog: number) {
+    this.#backlog = backlog;
     this.#random = random;
   }
 
@@ -69,7 +92,36 @@ export class Outbox {
 
   /** A few notices that always fail must not slow down the others, so they only have their own back-off. */
   get #isProbing(): boolean {
-    return this.#failures >= probingAfter && this.#failedLanes.size >= sendingMax;
+    return this.#refusal !== null || (this.#failures >= probingAfter && this.#failedLanes.size >= sendingMax);
+  }
+
+  get #hasBacklog(): boolean {
+    if (this.#isCombined || !Number.isFinite(this.#backlog)) return false;
+    return (
+      this.isWaiting(summaryLane) ||
+      this.#count >= (this.#refusal === 'rateLimited' ? limitedBacklog : this.#backlog)
+    );
+  }
+
+  /** A summary covers several lanes, so nothing else is sent while it is made or sent. */
+  get #sendingMax(): number {
+    return this.#isProbing || this.#hasBacklog || this.isWaiting(summaryLane) ? 1 : sendingMax;
+  }
+
+  /** All notices in order if they should be combined now; otherwise none. */
+  takeBacklog(): Notice[] {
+    if (!this.#hasBacklog || this.#sending > 0) return [];
+    this.#isCombined = true;
+    return [...this.#lanes.values()]
+      .flat()
+      .map(({ notice }) => notice)
+      .sort((a, b) => a.sequence - b.sequence);
+  }
+
+  /** Removes notices that a summary has replaced. They are the first of their lanes. */
+  drop(notices: readonly Notice[]): void {
+    for (const { lane } of notices) this.#remove(this.#lanes.get(lane)!, lane);
+    this.#isCombined = true;
   }
 
   /** Unix milliseconds of the oldest notice; null when none waits. */
@@ -95,15 +147,17 @@ export class Outbox {
     const lane = this.#lanes.get(notice.lane) ?? [];
     this.#lanes.set(notice.lane, lane);
     lane.push({ notice, isRefresh, attempts: 0, notBeforeMs: 0, isSending: false });
+    if (!isRefresh && isUrgent(notice)) this.#urgent.add(lane);
+    this.#isCombined = false;
     this.#count += 1;
   }
 
   /** The notices to send now, up to the sequence `savedSequence`; each has to be answered with `settle`. */
   take(nowMs: number, savedSequence: number): Attempt[] {
     const taken: Attempt[] = [];
-    const max = this.#isProbing ? 1 : sendingMax;
+    const max = this.#sendingMax;
     if (nowMs < this.#pausedUntilMs || this.#sending >= max) return taken;
-    for (const [first] of this.#lanes.values()) {
+    for (const [first] of this.#byPriority()) {
       if (first === undefined || first.isSending || nowMs < first.notBeforeMs) continue;
       if (first.notice.sequence > savedSequence) continue;
       first.isSending = true;
@@ -114,25 +168,31 @@ export class Outbox {
     return taken;
   }
 
+  *#byPriority(): Generator<Waiting[]> {
+    yield* this.#urgent;
+    yield* this.#lanes.values();
+  }
+
   settle({ notice }: Attempt, result: DeliveryResult, nowMs: number): Outcome {
     const lane = this.#lanes.get(notice.lane) ?? [];
     const [first] = lane;
     if (first?.notice !== notice) return 'retry';
     first.isSending = false;
     this.#sending -= 1;
-    if (result.kind === 'retry') {
+    if (result.kind === 'retry' && result.accepted !== undefined) {
+      first.attempts += 1;
+      first.notBeforeMs = nowMs + this.#backOff(first.attempts);
+      this.#noteAnswer(result.reason, nowMs);
+      if (first.attempts < partialAttemptsMax || lane.length === 1) return 'retry';
+    } else if (result.kind === 'retry') {
       this.#retry(first, result, nowMs);
       // The other lanes come first, because the receiver may refuse only this notice.
       this.#lanes.delete(notice.lane);
       this.#lanes.set(notice.lane, lane);
+      if (this.#urgent.delete(lane) && this.#refusal !== null) this.#urgent.add(lane);
       if (!first.isRefresh) return 'retry';
     } else {
-      // A rejection is an answer: the receiver is reachable.
-      this.#failures = 0;
-      this.#succeededMs = nowMs;
-      this.#failedLanes.clear();
-      this.#probeAtMs = 0;
-      this.#lastError = result.kind === 'rejected' ? result.reason : (result.warning ?? '');
+      this.#noteAnswer(result.kind === 'rejected' ? result.reason : (result.warning ?? ''), nowMs);
     }
     this.#remove(lane, notice.lane);
     return result.kind === 'delivered' ? 'delivered' : 'failed';
@@ -140,8 +200,7 @@ export class Outbox {
 
   /** When `take` may return something, in time of the cluster. */
   dueMs(nowMs: number): number {
-    if (this.#count === 0 || this.#sending >= (this.#isProbing ? 1 : sendingMax))
-      return Number.POSITIVE_INFINITY;
+    if (this.#count === 0 || this.#sending >= this.#sendingMax) return Number.POSITIVE_INFINITY;
     if (this.#pausedUntilMs > nowMs) return this.#pausedUntilMs;
     let due = Number.POSITIVE_INFINITY;
     for (const [first] of this.#lanes.values()) {
@@ -154,11 +213,23 @@ export class Outbox {
     return Math.max(this.#probeAtMs, this.#retryAfterMs);
   }
 
+  /** A rejection is an answer too: the receiver is reachable. */
+  #noteAnswer(error: string, nowMs: number): void {
+    this.#failures = 0;
+    this.#succeededMs = nowMs;
+    this.#failedLanes.clear();
+    this.#probeAtMs = 0;
+    this.#lastError = error;
+    if (this.#refusal === 'unauthorized') this.#refusal = null;
+  }
+
   #retry(
     waiting: Waiting,
-    { reason, afterMs }: Extract<DeliveryResult, { kind: 'retry' }>,
+    { reason, afterMs, unauthorized, rateLimited }: Extract<DeliveryResult, { kind: 'retry' }>,
     nowMs: number,
   ): void {
+    this.#refusal = rateLimited ? 'rateLimited' : null;
+    if (unauthorized) this.#refusal = 'unauthorized';
     waiting.attempts += 1;
     this.#failures += 1;
     if (this.#failedLanes.size < sendingMax) this.#failedLanes.add(waiting.notice.lane);
@@ -170,7 +241,10 @@ export class Outbox {
     // What the receiver asks for is meant for all requests.
     if (afterMs !== undefined) this.#retryAfterMs = nowMs + afterMs;
     if (!this.#isProbing) return;
-    const pauseMs = this.#backOff(this.#failures - probingAfter + 1);
+    const pauseMs =
+      this.#refusal === null
+        ? this.#backOff(this.#failures - probingAfter + 1)
+        : this.#backOff(this.#failures, refusedRetryMsMax[this.#refusal]);
     this.#probeAtMs = nowMs + pauseMs;
     // The pause of the receiver replaces those of its notices.
     waiting.notBeforeMs = 0;
@@ -184,6 +258,8 @@ export class Outbox {
   #remove(lane: Waiting[], name: string): void {
     lane.shift();
     this.#count -= 1;
+    if (this.#count === 0) this.#refusal = null;
+    if (!lane.some(({ notice }) => isUrgent(notice))) this.#urgent.delete(lane);
     if (lane.length === 0) this.#lanes.delete(name);
   }
 }

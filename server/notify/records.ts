@@ -5,21 +5,22 @@
  * | key | value |
  * | --- | --- |
  * | `position` | `Position` |
- * | `incident/RECEIVER/ID` | `SavedIncident` that has at least one notice |
- * | `problem/NODE/CHECK` | `Problem` that has not ended |
- * | `flap/NODE/CHECK` | `Flap`: recent changes of status |
+ * | `incident/RECEIVER/ID` | `Incident` |
+ * | `progress/PROBLEM` | `Progress` |
+ * | `flap/RECEIVER/KEY` | `Flap` |
  * | `notice/SEQUENCE` | `Notice` that was not delivered yet |
  * | `failed/SEQUENCE` | `FailedNotice`, until it is sent again |
  * | `recent/0` … `recent/99` | `RecentNotification`, the newest in place of the oldest |
- * | `receiver/NAME` | `ReceiverCounts` |
+ * | `receiver/NAME` | `ReceiverRecord` |
  */
 
 import type { NotificationResult, ReceiverStatus } from '../../proto/rpc.ts';
-import type { RecordBatch } from '../fsm/tables/notify.ts';
+import { entriesOf, type RecordBatch, type SavedRecords } from '../fsm/tables/notify.ts';
 import type { Alert, NotificationKind } from './notification.ts';
+import type { Notified } from './reconcile/types.ts';
 
 export interface Position {
-  /** All events up to this offset were taken into account. */
+  /** The problems were reconciled at this offset of the event log. */
   readonly offset: number;
   /** Number of the newest notice of any receiver. */
   readonly sequence: number;
@@ -40,6 +41,7 @@ export interface Notice {
   /** See `Notification`. */
   readonly note?: string;
   readonly context?: string;
+  readonly open?: Pick<Notice, 'severity' | 'alerts' | 'total'>;
   /** Unix milliseconds. */
   readonly createdMs: number;
 }
@@ -53,7 +55,18 @@ export interface RecentNotification extends NotificationResult {
   readonly sequence: number;
 }
 
-export type ReceiverCounts = Pick<ReceiverStatus, 'delivered' | 'failed'>;
+export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'failed'> {
+  /** See `ReceiverTraits`. */
+  readonly destination: string;
+}
+
+export function notifiedOf(records: SavedRecords): Notified {
+  return {
+    incident: new Map(entriesOf(records, 'incident')),
+    progress: new Map(entriesOf(records, 'progress')),
+    flap: new Map(entriesOf(records, 'flap')),
+  };
+}
 
 /** Well below the limit of a Raft command. */
 const batchBytesMax = 2 * 1024 * 1024;
@@ -68,11 +81,26 @@ export class RecordChanges {
   }
 
   put(key: string, value: unknown, unit = key): void {
+    // Only the newest change of a record counts, whatever its unit was.
+    this.#units.get(key)?.delete(key);
     this.#units.set(unit, (this.#units.get(unit) ?? new Map()).set(key, value));
   }
 
   remove(key: string, unit = key): void {
     this.put(key, undefined, unit);
+  }
+
+  /** Changes the records below `prefix/` from `before` to `after`. */
+  putDifference<T>(
+    prefix: string,
+    before: ReadonlyMap<string, T>,
+    after: ReadonlyMap<string, T>,
+    isSame: (a: T, b: T) => boolean,
+  ): void {
+    for (const key of before.keys()) if (!after.has(key)) this.remove(`${prefix}/${key}`);
+    for (const [key, value] of after) {
+      if (!before.has(key) || !isSame(before.get(key)!, value)) this.put(`${prefix}/${key}`, value);
+    }
   }
 
   /** The changes since the last call, in order. There are several batches only when thousands of records have changed. */

@@ -18,7 +18,7 @@ test('a webhook gets each failure and recovery under one key while servers are k
   });
   const config = join(fleet.folder, 'notify.json');
   const receivers = [{ name: 'ops', type: 'webhook', url: await webhook.start() }];
-  const routes = [{ receiver: 'ops', match: { node: 'printer' } }];
+  const routes = [{ receiver: 'ops', match: { node: 'printer' }, delay: '0s' }];
   await writeFile(config, JSON.stringify({ notify: { receivers, routes } }));
   const servers = await fleet.startServers(3, ['--config', config]);
   const anyServer = () => servers[randomInt(servers.length)]!;
@@ -35,6 +35,8 @@ test('a webhook gets each failure and recovery under one key while servers are k
 
   // This problem is open during all kills.
   const checks = ['lasting'];
+  // A check that has passed has no start period.
+  await set('lasting', 'passing');
   await set('lasting', 'critical');
   await received('lasting', 'firing');
   for (let round = 0; round < rounds; round++) {
@@ -46,7 +48,8 @@ test('a webhook gets each failure and recovery under one key while servers are k
     webhook.onAccepted = async () => {
       if (left-- === 0) await victim.process.kill();
     };
-    for (const status of ['critical', 'passing']) await Promise.all(names.map((name) => set(name, status)));
+    for (const status of ['passing', 'critical', 'passing'])
+      await Promise.all(names.map((name) => set(name, status)));
     for (const name of names) await received(name, 'resolved');
     await victim.process.ended;
     victim.restart();

@@ -31,7 +31,8 @@ export interface RouteConfig {
   /** Null: always. */
   readonly hours: RouteHours | null;
   readonly match: RouteMatch;
-  readonly delayMs: number;
+  /** Null: the default, which depends on the kind of problem. */
+  readonly delayMs: number | null;
   /** Names of fields and labels; null: one incident for each node and check. */
   readonly group: readonly string[] | null;
   readonly groupWaitMs: number;
@@ -123,7 +124,9 @@ const route = z.strictObject({
     .optional()
     .describe('Time zone of hours and weekdays. Default: UTC.'),
   match: match.optional().describe('What this route selects; default: everything.'),
-  delay: duration(0, '0s').optional().describe('Notify only problems that last this long. Default: 0s.'),
+  delay: duration(0, '0s')
+    .optional()
+    .describe('Notify only problems that last this long. Default: 3s, and 0s for nodes.'),
   group: z
     .union([z.string().min(1), z.array(z.string().min(1))], 'must be a text or a list of texts')
     .optional()
@@ -244,7 +247,7 @@ function routeOf(given: Route): RouteConfig {
       ...(labels !== undefined && { labels: mapValues(labels) }),
       ...(meta !== undefined && { meta: mapValues(meta) }),
     },
-    delayMs: ms(given.delay ?? '0s'),
+    delayMs: given.delay === undefined ? null : ms(given.delay),
     group: group === undefined ? null : listOf(group),
     groupWaitMs: group === undefined ? 0 : ms(given.group_wait ?? '5s'),
     groupIntervalMs: group === undefined ? 0 : ms(given.group_interval ?? '1m'),

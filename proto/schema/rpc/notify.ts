@@ -49,6 +49,30 @@ export interface NotifyStatus {
   readonly recent: readonly NotificationResult[];
 }
 
+/** Who would be notified if a node or check failed. Durations are in milliseconds. */
+export interface NotifyExplanation {
+  /** False if the leader has no receivers. */
+  readonly configured: boolean;
+  /** The silence, maintenance or failed parent that applies now, or ''. */
+  readonly suppressed: string;
+  /** `start_period` of the check; 0 for a node. */
+  readonly startPeriodMs: number;
+  readonly receivers: ReadonlyArray<{
+    readonly severity: 'critical' | 'warning';
+    readonly receiver: string;
+    /** Position in `routes`, from 1. */
+    readonly route: number;
+    /** From the failure to the notification. */
+    readonly afterMs: number;
+    /** Only if nobody has acknowledged it by then. */
+    readonly escalation: boolean;
+    readonly repeatMs: number | null;
+    readonly group: readonly string[] | null;
+    /** False if the route applies to this receiver only at other hours. */
+    readonly activeNow: boolean;
+  }>;
+}
+
 export type DeliveryResult =
   /** `detail` is the answer for people, such as `HTTP 200`. `warning` names a part that failed, for `rollcall notify status`. */
   | { readonly kind: 'delivered'; readonly detail: string; readonly warning?: string }
@@ -75,6 +99,8 @@ export const notifyRpc = {
   'notify.relay': call(
     z.object({ notification: z.looseObject({ receiver: z.string() }), startByMs: z.number() }),
   ).returns<DeliveryResult>(),
+  /** `check` is '' for the node. Rejects with NOT_FOUND if the catalog does not have it. */
+  'notify.explain': call(z.object({ node: z.string(), check: z.string() })).returns<NotifyExplanation>(),
   'notify.status': call(noParams).returns<NotifyStatus>(),
   /** Notifications that could not be delivered, oldest first. */
   'notify.failed': call(noParams).returns<{ failed: readonly NotificationResult[] }>(),

@@ -1,11 +1,12 @@
 /** Who has acknowledged which failure. An acknowledged failure is not repeated or escalated. */
 import { z } from 'zod';
+import type { ProblemsState } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 
 const acknowledgement = z.object({
-  /** '' for a check or node. */
+  /** Id of an incident or of a problem; '' for a check or node. */
   incident: z.string(),
   node: z.string(),
   check: z.string(),
@@ -52,7 +53,7 @@ export function ackKey({ incident, node, check }: AckTarget): string {
 export const acknowledgementsMax = 2_000;
 
 function applyAcknowledge(
-  change: Change<AcknowledgementsState>,
+  change: Change<AcknowledgementsState & ProblemsState>,
   body: AckTarget & { by: string },
 ): ApplyResult {
   const { acknowledgements, events } = change.state;
@@ -72,10 +73,15 @@ function applyAcknowledge(
     Cause: 'operator',
     Evidence: { Incident: incident, By: by },
   });
-  // The newest is the last one.
-  acknowledgements.delete(key);
-  acknowledgements.set(key, { incident, node, check, by, atMs: change.timeMs, offset: events.last });
-  const [oldest] = acknowledgements.keys();
-  if (acknowledgements.size > acknowledgementsMax) acknowledgements.delete(oldest!);
+  // The problem keeps its id when a scheduler registers the check again with another one.
+  const problem = change.state.problems.get(node)?.get(check);
+  for (const id of problem === undefined ? [incident] : [incident, problem.id]) {
+    const added = { incident: id, node, check, by, atMs: change.timeMs, offset: events.last };
+    // The newest is the last one.
+    acknowledgements.delete(ackKey(added));
+    acknowledgements.set(ackKey(added), added);
+    const [oldest] = acknowledgements.keys();
+    if (acknowledgements.size > acknowledgementsMax) acknowledgements.delete(oldest!);
+  }
   return {};
 }

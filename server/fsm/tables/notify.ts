@@ -4,25 +4,17 @@ import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
-/** Which problems share an incident. */
-const laneKinds = [
-  /** One node or check. */
-  'single',
-  /** The problems with the same values of `group`. */
-  'group',
-  /** A node, check or group that is flapping. Its problems last until they are steady. */
-  'flapping',
-  /** The members of one outage. */
-  'outage',
-  /** All problems that start while the receiver would get too many notifications. */
-  'overflow',
-] as const;
-export type LaneKind = (typeof laneKinds)[number];
+const severity = z.enum(['critical', 'warning']);
 
-const savedMember = z.object({
+/** A node, check or service that a receiver knows as failing. It stays until its recovery was notified. */
+const member = z.object({
+  /** Key and id of its problem. */
+  key: z.string(),
+  problem: z.string(),
   alert: z.object({
     node: z.string(),
     service: z.string(),
+    serviceName: z.string().optional(),
     check: z.string(),
     name: z.string(),
     status: z.string(),
@@ -32,29 +24,45 @@ const savedMember = z.object({
     labels: z.record(z.string(), z.string()),
     offset: count,
   }),
-  /** The worst severity that was notified. */
-  severity: z.enum(['critical', 'warning']),
+  /** What the receiver was told. */
+  severity,
+  /** What is true now; null after the recovery. */
+  current: severity.nullable(),
+  /** Cluster time at which `current` changed, in milliseconds. */
+  changedMs: z.number(),
+  /** Cluster time and newest event when the failure was notified. */
+  notifiedMs: z.number(),
+  notifiedOffset: count,
+  /** The receiver was told of an acknowledgement. */
+  isAcknowledged: z.boolean(),
+  /** Short recoveries are not notified, unless it is `no`. `lasting`: a long failure was notified since. */
+  flapping: z.enum(['no', 'yes', 'lasting']),
+  /** `resolved` of the route by which it was notified. */
+  notifiesEnd: z.boolean(),
 });
-export type SavedMember = Readonly<z.infer<typeof savedMember>>;
+export type Member = Readonly<z.infer<typeof member>>;
 
-const savedIncident = z.object({
+/** What one receiver was told under one id. It begins with its first notification. */
+const incident = z.object({
   id: z.string(),
   receiver: z.string(),
+  /** See `Notice`. */
   lane: z.string(),
-  kind: z.enum(laneKinds),
-  /** Of an outage. */
-  scope: z.string().optional(),
+  /** One problem, those with the same values of `group`, or many that began at the same time. */
+  kind: z.enum(['single', 'group', 'combined']),
+  /** Of an outage, such as `datacenter dc1`; otherwise ''. */
+  scope: z.string(),
   hasEnded: z.boolean(),
   /** Number of the newest notification. */
   number: count,
   /** Time of the cluster when that was made, in milliseconds. */
   notifiedMs: z.number(),
-  members: z.array(savedMember).readonly(),
+  members: z.array(member).readonly(),
 });
-export type SavedIncident = Readonly<z.infer<typeof savedIncident>>;
+export type Incident = Readonly<z.infer<typeof incident>>;
 
 const savedRecord: z.ZodType<[string, unknown]> = z.union([
-  z.tuple([z.string().startsWith('incident/'), savedIncident]),
+  z.tuple([z.string().startsWith('incident/'), incident]),
   z.tuple([z.string().regex(/^(?!incident\/)/), z.unknown()]),
 ]);
 
@@ -108,7 +116,7 @@ export function entriesOf<T>(records: SavedRecords, prefix: string): Array<[stri
     .map(([key, value]) => [key.slice(start.length), value as T]);
 }
 
-export function incidentKey({ receiver, id }: Pick<SavedIncident, 'receiver' | 'id'>): string {
+export function incidentKey({ receiver, id }: Pick<Incident, 'receiver' | 'id'>): string {
   return `incident/${receiver}/${id}`;
 }
 
@@ -129,10 +137,15 @@ export function mergeRecords(
       : [],
   );
   const merged = new Map<string, unknown>();
-  for (const saved of recordsOf<SavedIncident>(restored, 'incident')) {
-    // An acknowledgement applies to the problems before its offset, which is an offset of the new log.
-    const members = saved.members.map((member) => ({ ...member, alert: { ...member.alert, offset: 0 } }));
-    merged.set(incidentKey(saved), { ...saved, members });
+  for (const saved of recordsOf<Incident>(restored, 'incident')) {
+    // Offsets and cluster times of another log have no meaning in this one.
+    const members = saved.members.map((member) => ({
+      ...member,
+      notifiedOffset: 0,
+      notifiedMs: 0,
+      changedMs: 0,
+    }));
+    merged.set(incidentKey(saved), { ...saved, notifiedMs: 0, members });
   }
   for (const key of undelivered) merged.delete(key);
   return new Map([...merged, ...present]);

@@ -60,7 +60,7 @@ function applyOutageBegin(
   const offset = change.emit({
     Kind: 'outage.started',
     To: 'outage',
-    Output: `${scope}: ${failing} of ${total} nodes have failed within ${Math.round(withinMs / 1_000)} s`,
+    Output: `${scope}: ${failing} of ${total} nodes went down or got a critical check within ${Math.round(withinMs / 1_000)} s`,
     Evidence: { Scope: scope, Failing: failing, Total: total, Members: members },
   });
   outages.set(scope, { scope, startMs, sinceMs: startMs - withinMs, offset, failing, total });
@@ -75,7 +75,7 @@ function applyOutageEnd(change: Change<OutagesState>, { scope, failing, total }:
   change.emit({
     Kind: 'outage.ended',
     From: 'outage',
-    Output: `${scope}: ${failing} of ${total} nodes still fail`,
+    Output: `${scope}: ${failing} of ${total} nodes are still down or have a critical check`,
     Evidence: { Scope: scope, Failing: failing, Total: total },
     Ref: outage.offset,
   });

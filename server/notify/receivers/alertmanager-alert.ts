@@ -37,8 +37,6 @@ export function alertsOf(notification: Notification, more: Labels, nowMs: number
         node: alert.node,
         service: alert.service || (alert.serviceName ?? ''),
         check: alert.check,
-        // The check may be critical at the same time, which is another alert.
-        flapping: kind === 'flapping' || kind === 'steady' ? 'true' : '',
         severity,
         ...more,
       },

@@ -2,6 +2,8 @@
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import { maintenanceOf } from '../../fsm/planned-suppression.ts';
+import type { State } from '../../fsm/state.ts';
 
 /** Key in the metadata of a node: names of nodes that it depends on, separated by commas. */
 export const nodeDependenciesKey = 'depends_on';
@@ -13,19 +15,24 @@ const visitsMax = 500;
 export interface Failure {
   readonly node: string;
   readonly check: string;
+  /** It counts as down because the node, or the service on it, is in maintenance. */
+  readonly isMaintenance?: boolean;
 }
 
 /**
  * The failure at the root: something down that itself depends on nothing that is down. Null if the failure has no such cause, also when
  * failures only depend on each other.
  */
-export function causeOf(catalog: Catalog, failure: Failure): Failure | null {
+export function causeOf(state: Readonly<State>, failure: Failure): Failure | null {
+  const { catalog } = state;
+  // The usual case, which is asked for each open problem.
+  if (catalog.node(failure.node)?.state === 'alive' && !hasParent(catalog, failure)) return null;
   const seen = new Set([keyOf(failure)]);
   const open = [failure];
   // The list grows while it is read.
   for (const each of open) {
     const causes = dependenciesOfFailure(catalog, each).flatMap((dependency) =>
-      failuresOf(catalog, dependency, each.node),
+      failuresOf(state, dependency, each.node),
     );
     if (causes.length === 0) return each === failure ? null : each;
     for (const cause of causes) {
@@ -44,6 +51,16 @@ export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
   return ofNode !== '' || dependenciesOf(catalog.check(node, check)).length > 0;
 }
 
+/** Names of the nodes in `depends_on` that were shut down. Without maintenance they suppress nothing. */
+export function stoppedParents(catalog: Catalog, failure: Failure): string[] {
+  const names = new Set(dependenciesOfFailure(catalog, failure).map(({ node }) => node));
+  return [...names].filter((name) => name !== failure.node && catalog.node(name)?.state === 'left');
+}
+
+function isInMaintenance(state: Readonly<State>, node: string, service: string): boolean {
+  return maintenanceOf(state, { node, service, check: '', name: '', labels: {} }) !== null;
+}
+
 function keyOf({ node, check }: Failure): string {
   return JSON.stringify([node, check]);
 }
@@ -58,18 +75,22 @@ function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): read
 }
 
 /** What makes the dependency count as down; [] while it is up or unknown. */
-function failuresOf(catalog: Catalog, dependency: Dependency, ownNode: string): readonly Failure[] {
+function failuresOf(state: Readonly<State>, dependency: Dependency, ownNode: string): readonly Failure[] {
+  const { catalog } = state;
   const { node, service, check } = dependency;
-  if (service !== '') return serviceFailures(catalog, service, node);
+  if (service !== '') return serviceFailures(state, service, node);
   const name = node === '' ? ownNode : node;
-  if (check === '') return nodeFailures(catalog, name);
+  if (check === '') return nodeFailures(state, name);
   const row = catalog.check(name, check);
-  if (row === undefined) return [];
-  return isDown(row) ? [{ node: name, check }] : nodeFailures(catalog, name);
+  // A node that was shut down has no checks in the catalog.
+  if (row === undefined) return state.absentNodes.has(name) ? nodeFailures(state, name) : [];
+  return isDown(row) ? [{ node: name, check }] : nodeFailures(state, name);
 }
 
 /** An external node has no agent, so its own checks show whether it is down. */
-function nodeFailures(catalog: Catalog, name: string): readonly Failure[] {
+function nodeFailures(state: Readonly<State>, name: string): readonly Failure[] {
+  const { catalog } = state;
+  if (isInMaintenance(state, name, '')) return [{ node: name, check: '', isMaintenance: true }];
   const row = catalog.node(name);
   if (row === undefined) return [];
   if (!row.external) return row.state === 'failed' ? [{ node: name, check: '' }] : [];
@@ -78,17 +99,23 @@ function nodeFailures(catalog: Catalog, name: string): readonly Failure[] {
 }
 
 /** One failure of each instance if all of them are down. */
-function serviceFailures(catalog: Catalog, name: string, onNode: string): readonly Failure[] {
+function serviceFailures(state: Readonly<State>, name: string, onNode: string): readonly Failure[] {
+  const { catalog } = state;
   const failures: Failure[] = [];
   const nodes = catalog.nodesWithService(name).filter((node) => onNode === '' || node === onNode);
   for (const node of nodes) {
-    const [nodeFailure] = nodeFailures(catalog, node);
+    const [nodeFailure] = nodeFailures(state, node);
     for (const { id } of catalog.servicesOf(node).filter((service) => service.name === name)) {
       const failed = catalog.checksOf(node).find((check) => check.serviceId === id && isDown(check));
-      const failure = nodeFailure ?? (failed && { node, check: failed.id });
+      const planned = isInMaintenance(state, node, id) ? { node, check: '', isMaintenance: true } : undefined;
+      const failure = nodeFailure ?? planned ?? (failed && { node, check: failed.id });
       if (failure === undefined) return [];
       failures.push(failure);
     }
+  }
+  for (const [node, { services }] of state.absentNodes) {
+    if (services.includes(name) && (onNode === '' || node === onNode))
+      failures.push(...nodeFailures(state, node));
   }
   return failures;
 }

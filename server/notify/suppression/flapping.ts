@@ -9,7 +9,7 @@
 
 /** Small enough to be stored for each check that has changed in the last 20 minutes. */
 export interface Flap {
-  /** Time of the newest sample, Unix milliseconds. */
+  /** Time of the newest sample, in milliseconds. */
   readonly atMs: number;
   /** Samples as bits, the newest in the lowest one; 1 is a change. */
   readonly samples: number;
@@ -35,14 +35,6 @@ export function updateFlap(before: Flap | null, nowMs: number, hasChanged: boole
   // A clock that was set back must not stop the time until it has caught up.
   const sampledMs = hasChanged ? nowMs : Math.min(nowMs, atMs + quiet * sampleMs);
   return { atMs: sampledMs, samples: next, flapping: isFlapping };
-}
-
-/** When it will be steady if nothing changes until then, Unix milliseconds; null if it is not flapping. */
-export function steadyAtMs(flap: Flap): number | null {
-  if (!flap.flapping) return null;
-  let quiet = 0;
-  while (percentOf(shift(flap.samples, quiet)) > steadyPercent) quiet += 1;
-  return flap.atMs + quiet * sampleMs;
 }
 
 /** Adds samples without a change. */

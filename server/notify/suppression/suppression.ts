@@ -1,54 +1,86 @@
 /**
- * Why an alert is not notified at this time. Its events are in the log in any case, and a receiver that got a failure is also
+ * Why a problem is not notified at this time. Its events are in the log in any case, and a receiver that got a failure is also
  * notified of its end.
  */
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type Named, plannedOf } from '../../fsm/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
 import { ackKey } from '../../fsm/tables/acknowledgements.ts';
+import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { causeOf } from './dependencies.ts';
 
 export interface Suppression {
-  readonly kind: 'silence' | 'maintenance' | 'dependency' | 'acknowledged';
+  readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent';
   /** For people, such as `consequence of the failure of node router-1`. */
   readonly reason: string;
-  /** Unix milliseconds; missing if the end is not known. Ask again then, or after an event. */
-  readonly untilMs?: number;
-  /** Of a dependency: the failure at the root, and whether a silence or maintenance applies to it. */
-  readonly parent?: { readonly name: string; readonly isSilenced: boolean };
+  /** The failure at the root, and whether a silence or maintenance applies to it. */
+  readonly parent?: { readonly name: string; readonly node: string; readonly isSilenced: boolean };
 }
 
-type Subject = Named & {
-  readonly offset: number;
-  /** Ids of the incidents in which the alert was notified. */
-  readonly incidents?: readonly string[];
-};
+const starting: Suppression = { kind: 'start_period', reason: 'it is new and has not passed yet' };
 
-/** Null if the alert may be notified. `nowMs` is the wall clock in Unix milliseconds. */
-export function suppressedBy(state: Readonly<State>, alert: Subject, nowMs: number): Suppression | null {
-  return (
-    plannedOf(state, alert, nowMs) ?? acknowledgementOf(state, alert) ?? dependencyOf(state, alert, nowMs)
+/** Null if the problem may be notified. That of a service is suppressed if all its `causes` are. `nowMs`: Unix milliseconds. */
+export function suppressionOf(
+  state: Readonly<State>,
+  problem: Problem,
+  causes: readonly Problem[],
+  nowMs: number,
+): Suppression | null {
+  const { node, service, check, checkName: name, labels } = problem;
+  const own = suppressedBy(state, { node, service, check, name, labels }, nowMs);
+  if (own !== null) return own;
+  if (problem.isStarting) return starting;
+  const inherited = causes.map((cause) => suppressionOf(state, cause, [], nowMs));
+  return inherited.includes(null) ? null : (inherited[0] ?? null);
+}
+
+/** The silence, maintenance or failed parent that applies to a node or check, whether it fails or not. */
+export function suppressedBy(state: Readonly<State>, subject: Named, nowMs: number): Suppression | null {
+  return plannedOf(state, subject, nowMs) ?? dependencyOf(state, subject, nowMs);
+}
+
+/**
+ * Who has acknowledged the problem or an incident of any receiver that has it; null if nobody has. An acknowledgement ends when the
+ * problem becomes critical, or fails again without being known as flapping.
+ */
+export function acknowledgedBy(
+  { acknowledgements }: Readonly<State>,
+  problem: Problem,
+  memberships: ReadonlyArray<{ readonly incident: Incident; readonly member: Member }>,
+): string | null {
+  if (acknowledgements.size === 0) return null;
+  const flapping = memberships.filter(
+    ({ member }) =>
+      member.flapping !== 'no' && (member.severity === 'critical' || problem.severity === 'warning'),
   );
+  const fromOffset = Math.min(
+    problem.severityOffset,
+    ...flapping.map(({ member }) => member.notifiedOffset + 1),
+  );
+  const by = (key: string, afterOffset = 0) => {
+    const found = acknowledgements.get(key);
+    return found !== undefined && found.offset >= fromOffset && found.offset > afterOffset ? found.by : null;
+  };
+  const names = [
+    by(problem.id),
+    by(ackKey({ incident: '', node: problem.node, check: problem.check })),
+    ...memberships.map(({ incident, member }) => by(incident.id, member.notifiedOffset)),
+  ];
+  return names.find((name) => name !== null) ?? null;
 }
 
-function acknowledgementOf({ acknowledgements }: Readonly<State>, alert: Subject): Suppression | null {
-  const { node, check, incidents = [] } = alert;
-  const found = [...incidents, ackKey({ incident: '', node, check })]
-    .map((key) => acknowledgements.get(key))
-    .find((each) => each !== undefined && alert.offset <= each.offset);
-  return found === undefined ? null : { kind: 'acknowledged', reason: `taken by ${found.by}` };
-}
-
-function dependencyOf(state: Readonly<State>, alert: Subject, nowMs: number): Suppression | null {
-  const cause = causeOf(state.catalog, alert);
+function dependencyOf(state: Readonly<State>, subject: Named, nowMs: number): Suppression | null {
+  const cause = causeOf(state, subject);
   if (cause === null) return null;
-  const { node, check } = cause;
+  const { node, check, isMaintenance = false } = cause;
   const row = state.catalog.check(node, check);
   const named = { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
+  const failure = check === '' ? `the failure of ${name}` : name;
   return {
-    kind: 'dependency',
-    reason: `consequence of ${check === '' ? 'the failure of ' : ''}${name}`,
-    parent: { name, isSilenced: plannedOf(state, named, nowMs) !== null },
+    kind: 'parent',
+    reason: `consequence of ${isMaintenance ? `maintenance on ${name}` : failure}`,
+    parent: { name, node, isSilenced: isMaintenance || plannedOf(state, named, nowMs) !== null },
   };
 }

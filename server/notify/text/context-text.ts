@@ -1,6 +1,11 @@
 /** The lines of `${context}`: the cause of the problems in a notification, or what still fails. */
+
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Catalog } from '../../catalog/catalog.ts';
+import type { State } from '../../fsm/state.ts';
 import type { Alert } from '../notification.ts';
-import { subjectOf } from './message-text.ts';
+import { nodeDependenciesKey, stoppedParents } from '../suppression/dependencies.ts';
+import { durationText, subjectOf } from './message-text.ts';
 
 interface Causes {
   /** For each problem its failed parent, or ''. */
@@ -11,14 +16,58 @@ interface Causes {
 }
 
 const namesMax = 5;
+/** From this age on, a notification says how old its output is. */
+const oldOutputMs = 30_000;
+/** Fewer nodes often have something in common by chance. */
+const commonNodesMin = 3;
+const commonShare = 0.8;
 
-/** '' if nothing is known about the cause. */
-export function causeText({ parents, meta, isOutage }: Causes): string {
+/** Empty if nothing is known about the cause. */
+export function causeLines({ parents, meta, isOutage }: Causes): string[] {
   const names = listOf([...new Set(parents)].filter((name) => name !== ''));
   const lines: string[] = [];
   if (names !== '') lines.push(isOutage ? `Cause: ${names}` : `Waited for ${names}, which was down too`);
   if (meta.length > 0) lines.push(`The nodes have in common: ${listOf(meta)}`);
-  return lines.join('\n');
+  return lines;
+}
+
+const pausedLines = {
+  deregistered: 'The check is not registered at the moment',
+  left: 'Its node was shut down',
+  pending: 'The check has no new result yet',
+};
+
+/** For a notification about one problem. `wallMs` is in Unix milliseconds. */
+export function problemLines({ catalog }: Readonly<State>, problem: Problem, wallMs: number): string[] {
+  const lines = stoppedParents(catalog, problem).map(
+    (name) => `Depends on node ${name}, which was shut down`,
+  );
+  if (problem.ended !== null) return lines;
+  if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
+  // Agents send an output to the servers only with a change of status.
+  const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
+  const ageMs = wallMs - (Date.parse(row?.lastChange ?? '') || problem.sinceMs);
+  if (problem.kind === 'check' && problem.output !== '' && ageMs >= oldOutputMs) {
+    lines.push(`Output (up to ${durationText(ageMs)} old):`);
+  }
+  return lines;
+}
+
+/** Metadata that nearly all of these nodes have and few others, as `name=value`. It may point to the cause. */
+export function commonMeta(catalog: Catalog, nodes: ReadonlySet<string>): string[] {
+  if (nodes.size < commonNodesMin) return [];
+  const counts = new Map<string, { all: number; failing: number }>();
+  for (const { name, meta } of catalog.nodes()) {
+    for (const [key, value] of Object.entries(meta ?? {})) {
+      if (value === '' || key === nodeDependenciesKey) continue;
+      const pair = `${key}=${value}`;
+      const { all, failing } = counts.get(pair) ?? { all: 0, failing: 0 };
+      counts.set(pair, { all: all + 1, failing: failing + (nodes.has(name) ? 1 : 0) });
+    }
+  }
+  return [...counts]
+    .filter(([, { all, failing }]) => failing >= commonShare * Math.max(all, nodes.size))
+    .map(([pair]) => pair);
 }
 
 export function stillFailingText(alerts: readonly Alert[]): string {

@@ -4,6 +4,8 @@ import type { Alert, Notification } from '../notification.ts';
 /** What is known before title and text are made. */
 export type Content = Omit<Notification, 'key' | 'title' | 'text'>;
 
+type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'>;
+
 /** Nodes that the title of a group names, and alerts that its text lists. */
 const titleNodesMax = 3;
 const membersMax = 10;
@@ -13,7 +15,7 @@ const memberOutputCharsMax = 100;
  * What and where in one line: `[Critical] Disk on web-1`. Gmail ignores brackets when it compares subjects, so that a problem and its end
  * are one thread there too.
  */
-export function summaryOf(content: Content): string {
+export function summaryOf(content: Headline): string {
   const { alerts, total, kind } = content;
   if (kind === 'quorum_lost')
     return 'A server reports a lost quorum: failures may not be notified until it is back';
@@ -23,8 +25,10 @@ export function summaryOf(content: Content): string {
   return `[${stateOf(content)}] ${subject}`;
 }
 
-/** `node web-1` or `Disk on web-1` */
-export function subjectOf({ node, service, check, name }: Alert): string {
+/** `node web-1`, `service shop` or `Disk on web-1` */
+export function subjectOf({ node, service: id, serviceName, check, name }: Alert): string {
+  const service = serviceName || id;
+  if (node === '' && service !== '') return `service ${service}`;
   if (check === '') return `node ${node}`;
   const title = name || check;
   return service === '' || title.includes(service)
@@ -34,13 +38,14 @@ export function subjectOf({ node, service, check, name }: Alert): string {
 
 /** `14 nodes (web-1, web-2, web-3, …)`, `Disk on 14 nodes (…)`, or `14 checks on web-1` */
 function groupOf(alerts: readonly Alert[], total: number): string {
-  const nodes = [...new Set(alerts.map(({ node }) => node))];
+  const nodes = [...new Set(alerts.map((alert) => alert.node || subjectOf(alert)))];
   const [name, ...otherNames] = new Set(
     alerts.map((alert) => (alert.check === '' ? '' : alert.name || alert.check)),
   );
   const more = nodes.length > titleNodesMax || alerts.length < total ? ', …' : '';
   const list = `${nodes.slice(0, titleNodesMax).join(', ')}${more}`;
-  const isOnePerNode = otherNames.length === 0 && nodes.length === alerts.length;
+  const isOnePerNode =
+    otherNames.length === 0 && nodes.length === alerts.length && alerts.every(({ node }) => node !== '');
   const hasNodes = alerts.some(({ check }) => check === '');
   if (!isOnePerNode) return `${total} ${hasNodes ? 'failures' : 'checks'} on ${list}`;
   return name === '' ? `${total} nodes (${list})` : `${name} on ${total} nodes (${list})`;
@@ -51,24 +56,31 @@ const stateWords: Readonly<Record<string, string>> = { stale: 'no new results' }
 /** A problem also ends for a receiver when its route does not match the new severity. */
 const endWords: Readonly<Record<string, string>> = {
   '': 'Removed',
-  left: 'Left',
+  left: 'Retired',
   warning: 'Now warning',
   critical: 'Now critical',
+  stale: 'No new results',
+  passing: 'Recovered',
+  alive: 'Recovered',
 };
 
-function stateOf({ kind, alerts, note = '' }: Content): string {
+function stateOf({ kind, alerts, note = '' }: Headline): string {
   const statuses = [...new Set(alerts.map(({ status }) => status))];
   const [status = ''] = statuses;
+  const word = statuses.length > 1 ? 'failing' : (stateWords[status] ?? status);
   switch (kind) {
     case 'partly_resolved':
-    case 'resolved': {
-      const word = endWords[status] ?? 'Recovered';
-      return `${statuses.length > 1 ? 'Recovered' : word} after ${durationOf(alerts, 0)}`;
-    }
+      return `Partly ${endWordOf(alerts) === 'Recovered' ? 'recovered' : 'ended'}`;
+    case 'resolved':
+      return `${endWordOf(alerts)} after ${durationOf(alerts, 0)}`;
+    case 'summary':
+      return alerts.some(({ resolvedMs }) => resolvedMs === null)
+        ? 'Summary, not all recovered'
+        : 'Summary, all ended';
     case 'outage':
       return note === '' ? 'Outage' : `Outage of ${note}`;
     case 'flapping':
-      return 'Flapping';
+      return `Flapping, now ${word}`;
     case 'steady':
       return 'Steady again';
     case 'acknowledged':
@@ -76,8 +88,13 @@ function stateOf({ kind, alerts, note = '' }: Content): string {
     case 'test':
       return 'Test';
   }
-  const word = statuses.length > 1 ? 'failing' : (stateWords[status] ?? status);
   return capitalized(kind === 'repeat' ? `still ${word}` : word);
+}
+
+/** `Recovered` only if all of them are healthy. */
+function endWordOf(alerts: readonly Alert[]): string {
+  const [word = 'Ended', ...others] = new Set(alerts.map(({ status }) => endWords[status]));
+  return others.length === 0 ? word : 'Ended';
 }
 
 function capitalized(text: string): string {
@@ -119,7 +136,7 @@ function clockTime(ms: number, atMs: number): string {
 }
 
 /** `45 s`, `12 min`, `3 h 20 min`, `2 d 4 h` */
-function durationText(ms: number): string {
+export function durationText(ms: number): string {
   const seconds = Math.round(ms / 1_000);
   if (seconds < 60) return `${seconds} s`;
   const minutes = Math.floor(seconds / 60);
@@ -130,10 +147,18 @@ function durationText(ms: number): string {
 }
 
 /** A line for each of the first alerts of a group, and the number of the others. */
-export function memberLines({ alerts, total }: Content): string {
+export function memberLines({ alerts, total, kind }: Content): string {
+  const showsState =
+    kind === 'summary' ||
+    (alerts.some(({ resolvedMs }) => resolvedMs !== null) && endWordOf(alerts) !== 'Recovered');
   const lines = alerts.slice(0, membersMax).map((alert) => {
     const output = alert.output.trim().split('\n', 1)[0]!.slice(0, memberOutputCharsMax);
-    return `- ${subjectOf(alert)}${output === '' ? '' : `: ${output}`}`;
+    const state = stateOf({
+      kind: alert.resolvedMs === null ? 'firing' : 'resolved',
+      alerts: [alert],
+      total: 1,
+    });
+    return `- ${showsState ? `[${state}] ` : ''}${subjectOf(alert)}${output === '' ? '' : `: ${output}`}`;
   });
   if (total > lines.length) lines.push(`… and ${total - lines.length} more`);
   return lines.join('\n');

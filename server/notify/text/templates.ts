@@ -46,7 +46,7 @@ const values: Readonly<Record<NotificationPlaceholder, (content: Content, atMs: 
   severity: ({ severity }) => severity,
   status: (content) => common(content, ({ status }) => status),
   node: (content) => common(content, ({ node }) => node),
-  service: (content) => common(content, ({ service }) => service),
+  service: (content) => common(content, ({ service, serviceName }) => serviceName || service),
   check: (content) => common(content, ({ check }) => check),
   name: (content) => common(content, ({ name }) => name),
   datacenter: (content) => common(content, ({ labels }) => labels.datacenter ?? ''),

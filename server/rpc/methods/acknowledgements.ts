@@ -1,11 +1,13 @@
 /** Acknowledging failures. */
 
 import { ExpectedError } from '../../../proto/errors.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
 import { acknowledgementRpc } from '../../../proto/schema/rpc/acknowledgements.ts';
 import type { State } from '../../fsm/state.ts';
 import type { AckTarget } from '../../fsm/tables/acknowledgements.ts';
-import { recordsOf, type SavedIncident } from '../../fsm/tables/notify.ts';
+import { type Incident, recordsOf } from '../../fsm/tables/notify.ts';
 import { isSigned } from '../../notify/ack-links.ts';
+import { listProblems } from '../../problems/list.ts';
 import { defineMethods } from '../method.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
@@ -19,11 +21,19 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
     readBarrier: 'default',
     handle: async ({ signature, ...body }, { consensus }) => {
       const { raftNode, fsm } = consensus;
+      if (body.check === serfHealth) body.check = '';
       if (signature !== null && !isSigned(fsm.state.linkKey, body.incident, signature)) {
         throw new ExpectedError('BAD_REQUEST', 'This link is not valid.', { status: 403 });
       }
-      if (body.incident === '') assertFailing(fsm.state, body);
-      else assertOpen(fsm.state, body.incident);
+      const isProblem = listProblems(fsm.state, raftNode).some(
+        ({ id, node, check, ended }) =>
+          ended === null &&
+          (body.incident === ''
+            ? node !== '' && node === body.node && check === body.check
+            : id === body.incident),
+      );
+      if (!isProblem && body.incident === '') throw noProblemError(fsm.state, body);
+      if (!isProblem) assertOpen(fsm.state, body.incident);
       await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body });
       return {};
     },
@@ -31,18 +41,16 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
 });
 
 /** A typing error must not look like success. */
-function assertFailing({ catalog }: Readonly<State>, { node, check }: AckTarget): void {
+function noProblemError({ catalog }: Readonly<State>, { node, check }: AckTarget): ExpectedError {
   const row = catalog.node(node);
   const status = check === '' ? row?.state : catalog.check(node, check)?.status;
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
-  if (row === undefined || status === undefined) throw new ExpectedError('NOT_FOUND', `No ${name}`);
-  if (['passing', 'pending', 'alive'].includes(status)) {
-    throw new ExpectedError('BAD_REQUEST', `There is nothing to acknowledge: ${name} is ${status}`);
-  }
+  if (row === undefined || status === undefined) return new ExpectedError('NOT_FOUND', `No ${name}`);
+  return new ExpectedError('BAD_REQUEST', `There is nothing to acknowledge: ${name} is ${status}`);
 }
 
 function assertOpen({ notify }: Readonly<State>, incident: string): void {
-  if (recordsOf<SavedIncident>(notify, 'incident').some(({ id, hasEnded }) => id === incident && !hasEnded))
+  if (recordsOf<Incident>(notify, 'incident').some(({ id, hasEnded }) => id === incident && !hasEnded))
     return;
   throw new ExpectedError('NOT_FOUND', `No open incident ${incident}: it has ended, or the id is wrong`);
 }

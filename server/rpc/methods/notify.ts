@@ -4,6 +4,7 @@ import { notifyRpc } from '../../../proto/schema/rpc/notify.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';
 import { recordsOf } from '../../fsm/tables/notify.ts';
 import { openWarnings } from '../../fsm/tables/server-warnings.ts';
+import { explain } from '../../notify/explain.ts';
 import type { FailedNotice, RecentNotification } from '../../notify/records.ts';
 import { relay } from '../../self-monitoring/relay.ts';
 import { defineMethods } from '../method.ts';
@@ -29,6 +30,13 @@ export const notifyMethods = defineMethods(notifyRpc, {
         recent: recent.map(withoutSequence),
       };
     },
+  },
+  'notify.explain': {
+    access: 'operator:read',
+    runsOn: 'leader',
+    idempotency: 'read',
+    handle: (which, { context, consensus }) =>
+      explain(consensus.fsm.state, context.notify.config(), which, context.clock.wallMs()),
   },
   'notify.failed': {
     access: 'operator:read',

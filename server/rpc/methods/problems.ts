@@ -1,29 +1,27 @@
 /** The list of problems, with who was notified of each. */
 import type { Access } from '../../../proto/acl/access.ts';
 import { canReadService, requireEventRead } from '../../../proto/acl/event-access.ts';
-import { type Problem, type ProblemNotifications, problemsRpc } from '../../../proto/schema/rpc/problems.ts';
+import { type Problem, problemsRpc } from '../../../proto/schema/rpc/problems.ts';
+import { notificationsOf } from '../../notify/explain.ts';
 import { listProblems } from '../../problems/list.ts';
 import { serviceCounts } from '../../problems/service-counts.ts';
 import { requireNode } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 
-const notConfigured: ProblemNotifications = {
-  notified: [],
-  withheld: { reason: 'no_route', text: 'no receivers are configured' },
-  acknowledgedBy: '',
-};
-
 export const problemMethods = defineMethods(problemsRpc, {
   'problems.list': {
     ...leaderRead,
     access: 'filtered',
-    handle: (_, { caller, consensus }) => {
+    handle: (_, { caller, consensus, context }) => {
       const access = caller.access();
       if (!access.allowsAny('service:read')) requireEventRead(access);
       const { state } = consensus.fsm;
-      const open = listProblems(state, consensus.raftNode)
+      const now = { elapsedMs: consensus.raftNode.elapsedMs, wallMs: context.clock.wallMs() };
+      const all = listProblems(state, now);
+      const notifications = notificationsOf(state, all, context.notify.config(), now);
+      const open = all
         .filter((problem) => problem.ended === null && canRead(access, problem))
-        .map((problem) => withReadableCauses(access, problem))
+        .map((problem) => ({ ...withReadableCauses(access, problem), ...notifications(problem) }))
         .sort((a, b) => a.severity.localeCompare(b.severity) || b.sinceMs - a.sinceMs);
       const nodes = state.catalog.nodes().filter(({ name }) => access.allows('node:read', name));
       const stoppedNodes = [...state.absentNodes.keys()]
@@ -31,7 +29,7 @@ export const problemMethods = defineMethods(problemsRpc, {
         .sort();
       const count = (wanted: string) => nodes.filter((row) => row.state === wanted).length;
       return {
-        problems: open.map((problem) => ({ ...problem, ...notConfigured })),
+        problems: open,
         nodes: { alive: count('alive'), expected: count('alive') + count('failed') + stoppedNodes.length },
         services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
         stoppedNodes,

@@ -9,7 +9,7 @@ const hourMs = 3_600_000;
 function leftWith(status: string): CoreHarness {
   const harness = new CoreHarness({ receivers: [webhook('ops')] });
   harness.fsm.journal('web', [put(1, checkOf('disk', { status }))]);
-  harness.settle();
+  harness.pass(120_000);
   harness.take();
   harness.fsm.commit({ kind: 'node.left', v: 1, node: 'web', life: 1, cause: 'leave' });
   harness.settle();
@@ -30,14 +30,16 @@ test.each([false, true])(
   },
 );
 
-test.each([
-  ['does not return', () => {}],
-  ['does not return, and the leader changes', (harness: CoreHarness) => harness.restart()],
-  ['returns without the check', ({ fsm }: CoreHarness) => fsm.alive('web')],
-])('a problem is resolved when its agent %s', (_, act) => {
+test.each([false, true])('a problem stays open when its agent does not return (new leader: %s)', (isNew) => {
   const harness = leftWith('critical');
-  act(harness);
-  harness.settle();
+  if (isNew) harness.restart();
+  harness.pass(hourMs);
+  expect(harness.sent.map((notice) => harness.render(notice).title)).toEqual(['[Missing] node web']);
+});
+
+test('a problem is resolved when its agent returns without the check', () => {
+  const harness = leftWith('critical');
+  harness.fsm.alive('web');
   harness.pass(121_000);
   expect(harness.take()).toEqual(['ops resolved 2: web (1)']);
 });
@@ -45,7 +47,7 @@ test.each([
 test('a check that fails after its agent has left, while the host shuts down, is not notified', () => {
   const harness = leftWith('passing');
   harness.fsm.journal('web', [turned(2, 'disk', 'critical')]);
-  expect(harness.fsm.events).toMatchObject([{ Kind: 'check.changed', To: 'critical' }]);
-  harness.pass(hourMs);
+  expect(harness.fsm.events.at(-1)).toMatchObject({ Kind: 'check.changed', To: 'critical' });
+  harness.pass(9 * 60_000);
   expect(harness.take()).toEqual([]);
 });

@@ -9,7 +9,7 @@ export interface CheckFields {
   readonly meta?: Readonly<Record<string, string>>;
 }
 
-/** Registers an external node with the check `up`, or changes its status. */
+/** Registers an external node with the check `up`, or changes its status. The check has no start period. */
 export function setCheck(
   node: string,
   status: string,
@@ -21,7 +21,14 @@ export function setCheck(
     v: 1,
     node: { name: node, ...host, skipUpdate: false },
     service: null,
-    checks: [{ ...checkOf('up', { status, output }), node, serviceName: '', serviceTags: [] }],
+    checks: [
+      {
+        ...checkOf('up', { status, output, definition: { StartPeriodMs: 0 } }),
+        node,
+        serviceName: '',
+        serviceTags: [],
+      },
+    ],
   };
 }
 
@@ -30,4 +37,9 @@ export function silenceNodes(node: string): CommandBody {
   const match = { node, service: '', check: '', tag: '', labels: {} };
   const times = { startMs: null, durationMs: 86_400_000, recurring: null };
   return { kind: 'silence.put', v: 1, silence: { id: node, by: 'ann', reason: 'upgrade', match, ...times } };
+}
+
+/** By ann. */
+export function acknowledge(target: { incident?: string; node?: string; check?: string }): CommandBody {
+  return { kind: 'notify.acknowledge', v: 1, incident: '', node: '', check: '', ...target, by: 'ann' };
 }

@@ -7,7 +7,7 @@ const hourMs = 3_600_000;
 function routed(route: object = {}): CoreHarness {
   return new CoreHarness({
     receivers: [webhook('ops'), webhook('boss')],
-    routes: [{ receiver: 'ops', repeat: '1h', ...route }],
+    routes: [{ receiver: 'ops', delay: '0s', repeat: '1h', ...route }],
   });
 }
 

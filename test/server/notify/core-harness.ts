@@ -3,12 +3,14 @@ import { encode } from '../../../proto/codec.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { commandBytesMax } from '../../../server/consensus/proposal-queue.ts';
+import type { CommandBody } from '../../../server/fsm/command.ts';
 import { NotifyCore } from '../../../server/notify/core.ts';
-import { healthView } from '../../../server/notify/health-view.ts';
-import type { ReceiverTraits } from '../../../server/notify/incidents/incident.ts';
-import type { Alert, DeliveryResult } from '../../../server/notify/notification.ts';
+import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
+import type { ReceiverTraits } from '../../../server/notify/reconcile/types.ts';
 import type { Notice } from '../../../server/notify/records.ts';
-import { type Suppression, suppressedBy } from '../../../server/notify/suppression/suppression.ts';
+import { destinationOf } from '../../../server/notify/renamed-receivers.ts';
+import { notificationOf } from '../../../server/notify/text/render.ts';
+import { dueCommand } from '../../../server/problems/deadlines.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 import { type CheckFields, setCheck } from './commands.ts';
 
@@ -19,45 +21,46 @@ export class CoreHarness {
   /** All attempts, in order. */
   readonly sent: Notice[] = [];
   answer: (notice: Notice) => DeliveryResult = () => delivered;
-  suppressedBy: (alert: Alert) => Suppression | null = (alert) =>
-    suppressedBy(this.fsm.fsm.state, alert, this.fsm.timeMs);
-  waitingMax = 1_000;
+  waitingMax = 10_000;
   traits: Partial<ReceiverTraits> = {};
   core!: NotifyCore;
-  readonly #settings: NotifySettings;
+  #settings: NotifySettings;
 
   constructor(settings: NotifySettings) {
     this.#settings = settings;
     this.restart();
   }
 
-  /** Another leader continues with the records in Raft. */
-  restart(): void {
-    this.core = new NotifyCore(
-      {
-        config: notifyConfigOf(this.#settings),
-        receivers: (this.#settings.receivers ?? []).map(({ name }) => ({
-          ...{
-            name,
-            refreshMs: null,
-            refreshResolvedMs: 0,
-            ungrouped: false,
-            isForPeople: false,
-            waitingMax: this.waitingMax,
-          },
-          ...this.traits,
-        })),
-        logId: 'log-1234',
-        health: {
-          ...healthView(() => this.fsm.fsm.state),
-          suppressedBy: (alert) => this.suppressedBy(alert),
-        },
-        random: () => 0.5,
-      },
-      new Map(this.fsm.fsm.state.notify),
-      this.#now,
-    );
-    if (!this.fsm.fsm.state.notify.has('position')) this.core.skip(this.fsm.fsm.state.events.last);
+  /** Another leader continues with the records in Raft. With other settings, this is a reload. */
+  restart(settings = this.#settings): void {
+    this.#settings = settings;
+    const config = notifyConfigOf(settings);
+    const receivers = config.receivers.map((receiver) => ({
+      name: receiver.name,
+      destination: destinationOf(receiver),
+      refreshMs: null,
+      refreshResolvedMs: 0,
+      ungrouped: false,
+      isForPeople: false,
+      waitingMax: this.waitingMax,
+      ...this.traits,
+    }));
+    const state = () => this.fsm.fsm.state;
+    this.core = new NotifyCore({ config, receivers, logId: 'log-1234', state, random: () => 0.5 }, this.#now);
+  }
+
+  /** With title and text. */
+  render(notice: Notice): Notification {
+    return notificationOf(notice, notifyConfigOf(this.#settings), { logId: 'log-1234', linkKey: '' });
+  }
+
+  /** Unlike `fsm.commit`, it takes no time. */
+  write(...bodies: CommandBody[]): void {
+    for (const body of bodies) {
+      this.fsm.elapsedMs -= 1_000;
+      this.fsm.timeMs -= 1_000;
+      this.fsm.commit(body);
+    }
   }
 
   /** Registers an external node with one check, or changes its status. */
@@ -69,9 +72,8 @@ export class CoreHarness {
   /** Does everything that is due now. */
   settle(): void {
     const { fsm, core } = this;
-    const events = fsm.events.splice(0).filter(({ Offset }) => Offset > core.offset);
-    if (events.length > 0) core.take(events, this.#now);
-    core.compare(this.#now);
+    const due = dueCommand(fsm.fsm.state, fsm);
+    if (due !== null) this.write(due);
     for (;;) {
       const changes = core.run(this.#now);
       for (const { put, remove } of changes ?? []) {
@@ -80,11 +82,11 @@ export class CoreHarness {
         for (const key of remove) fsm.fsm.state.notify.delete(key);
         for (const [key, value] of put) fsm.fsm.state.notify.set(key, value);
       }
-      core.saved();
-      const attempts = core.toSend(this.#now);
+      core.deliveries.saved();
+      const attempts = core.deliveries.toSend(this.#now);
       for (const attempt of attempts) {
         this.sent.push(attempt.notice);
-        core.settle(attempt, 'title', this.answer(attempt.notice), this.#now);
+        core.deliveries.settle(attempt, 'title', this.answer(attempt.notice), this.#now);
       }
       if (changes === null && attempts.length === 0) return;
     }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
-import { setCheck, silenceNodes } from './commands.ts';
+import { acknowledge, setCheck, silenceNodes } from './commands.ts';
 import { CoreHarness } from './core-harness.ts';
 import { webhook } from './receivers.ts';
 
@@ -10,7 +10,7 @@ const minuteMs = 60_000;
 
 function routed(route: Partial<Route> = {}, ...names: string[]): CoreHarness {
   const receivers = ['ops', ...names].map(webhook);
-  return new CoreHarness({ receivers, routes: [{ receiver: 'ops', ...route }] });
+  return new CoreHarness({ receivers, routes: [{ receiver: 'ops', delay: '0s', ...route }] });
 }
 
 test('a problem that is shorter than `delay` is not notified', () => {
@@ -27,7 +27,7 @@ test('a problem that is shorter than `delay` is not notified', () => {
   expect(harness.take()).toEqual(['ops firing 1: web (1)']);
 });
 
-test('a warning that becomes critical is notified again, and the other way round it is not', () => {
+test('a warning that becomes critical is notified again, and a short improvement is not', () => {
   const harness = routed();
   for (const status of ['warning', 'critical', 'warning', 'critical', 'passing']) harness.set('web', status);
   expect(harness.take()).toEqual([
@@ -55,7 +55,7 @@ test('a group sends one notification each for its first failures, later failures
   expect(harness.take()).toEqual(['ops firing 2: db-1 db-2 web-0 (42)']);
   for (const node of [...nodes, 'db-1', 'db-2']) harness.set(node, 'passing');
   harness.pass(10 * minuteMs);
-  expect(harness.take()).toEqual(['ops resolved 3: web-0 web-1 web-2 (42)']);
+  expect(harness.take()).toEqual(['ops resolved 3: db-1 db-2 web-0 (42)']);
 });
 
 test('`repeat` repeats the notification until it is acknowledged', () => {
@@ -63,35 +63,33 @@ test('`repeat` repeats the notification until it is acknowledged', () => {
   harness.set('web', 'critical');
   harness.pass(2 * 60 * minuteMs);
   expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops repeat 2: web (1)', 'ops repeat 3: web (1)']);
-  harness.suppressedBy = () => ({ kind: 'acknowledged', reason: 'ann' });
+  harness.write(acknowledge({ node: 'web', check: 'up' }));
   harness.pass(5 * 60 * minuteMs);
-  expect(harness.take()).toEqual([]);
+  expect(harness.take()).toEqual(['ops acknowledged 4: web (1)']);
   harness.set('web', 'passing');
-  expect(harness.take()).toEqual(['ops resolved 4: web (1)']);
+  expect(harness.take()).toEqual(['ops resolved 5: web (1)']);
 });
 
 test('a problem that was silenced until its end is not notified', () => {
   const harness = routed();
-  harness.suppressedBy = () => ({ kind: 'silence', reason: 'upgrade' });
+  harness.write(silenceNodes('*'));
   harness.set('web', 'critical');
   harness.set('db', 'critical');
   harness.pass(minuteMs);
   harness.set('web', 'passing');
-  harness.suppressedBy = () => null;
+  harness.write({ kind: 'silence.remove', v: 1, id: '*' });
   harness.pass(10_000);
   expect(harness.take()).toEqual(['ops firing 1: db (1)']);
-  harness.suppressedBy = () => ({ kind: 'silence', reason: 'upgrade' });
+  harness.write(silenceNodes('*'));
   harness.set('db', 'passing');
   expect(harness.take()).toEqual(['ops resolved 2: db (1)']);
 });
 
 test('what recovers soon after its cause is not notified', () => {
   const harness = routed();
-  harness.suppressedBy = ({ node }) => (node === 'web' ? { kind: 'dependency', reason: 'db is down' } : null);
   harness.set('db', 'critical');
-  harness.set('web', 'critical');
+  harness.set('web', 'critical', { meta: { depends_on: 'db' } });
   harness.pass(minuteMs);
-  harness.suppressedBy = () => null;
   harness.set('db', 'passing');
   harness.pass(10_000);
   harness.set('web', 'passing');
@@ -108,19 +106,25 @@ test('without an acknowledgement, the next receiver is notified after `escalate_
   expect(harness.take()).toEqual(['boss firing 1: web (1)']);
   harness.set('web', 'passing');
   expect(harness.take().sort()).toEqual(['boss resolved 2: web (1)', 'ops resolved 2: web (1)']);
+  harness.pass(2 * minuteMs);
   harness.set('web', 'critical');
-  harness.suppressedBy = () => ({ kind: 'acknowledged', reason: 'ann' });
+  harness.write(acknowledge({ node: 'web', check: 'up' }));
   harness.pass(60 * minuteMs);
   harness.set('web', 'passing');
-  expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
+  expect(harness.take()).toEqual([
+    'ops firing 1: web (1)',
+    'ops acknowledged 2: web (1)',
+    'ops resolved 3: web (1)',
+  ]);
 });
 
 test('a receiver that is down for hours gets everything in order, with few attempts, and delays no other receiver', () => {
-  const harness = new CoreHarness({ receivers: [webhook('ops'), webhook('other')] });
+  const harness = routed({ receiver: ['ops', 'other'] }, 'other');
   harness.answer = ({ receiver }) =>
     receiver === 'ops' ? { kind: 'retry', reason: 'HTTP 503' } : { kind: 'delivered', detail: '' };
   for (const node of ['web', 'db', 'mail']) harness.set(node, 'critical');
   harness.set('web', 'passing');
+  harness.pass(5_000);
   expect(harness.take().filter((text) => text.startsWith('other'))).toHaveLength(4);
   harness.pass(3 * 60 * minuteMs);
   expect(harness.sent.length).toBeLessThan(3 * 250);
@@ -151,6 +155,7 @@ test('problems that start while too much waits for a receiver are notified toget
   const notified = harness.sent.filter(({ kind }) => kind === 'firing');
   expect(notified.at(-1)!.total + 10).toBe(500);
   for (let n = 0; n < 500; n++) harness.set(`web-${n}`, 'passing');
+  harness.pass(5_000);
   const ended = harness.sent.filter(({ kind }) => kind.endsWith('resolved'));
   expect(ended.reduce((sum, { total }) => sum + total, 0)).toBe(500);
   expect(harness.sent.length).toBeLessThan(40);
@@ -164,7 +169,7 @@ test('the end of a problem is not sent when its start was rejected, and a retry 
   expect(harness.take()).toEqual(['ops firing 1: web (1)']);
   harness.restart();
   harness.answer = () => ({ kind: 'delivered', detail: '' });
-  expect(harness.core.retryFailed()).toBe(2);
+  expect(harness.core.deliveries.retryFailed()).toBe(2);
   harness.settle();
   expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
   expect(
@@ -208,8 +213,8 @@ test('a receiver that forgets is notified again, also the end, until the next pr
 });
 
 test.each([
-  ['passing', ['ops steady 2: web (1)']],
-  ['critical', ['ops steady 2: web (1)', 'ops firing 1: web (1)']],
+  ['passing', ['ops steady 3: web (1)']],
+  ['critical', ['ops firing 3: web (1)']],
 ])(
   'a flapping check is notified once, also by the next leader, and again when it stays %s',
   (status, expected) => {
@@ -225,6 +230,7 @@ test.each([
       'firing',
       'resolved',
       'flapping',
+      'repeat',
     ]);
     harness.set('web', status);
     harness.pass(25 * minuteMs);
@@ -248,7 +254,9 @@ test('a problem that outlasts its parent is notified and names it', () => {
   harness.set('router', 'passing');
   expect(harness.take()).toEqual(['ops firing 1: router (1)', 'ops resolved 2: router (1)']);
   harness.pass(minuteMs);
-  expect(harness.sent).toMatchObject([{ context: 'Waited for check up on router, which was down too' }]);
+  expect(harness.sent).toMatchObject([
+    { context: expect.stringContaining('Waited for check up on router, which was down too') },
+  ]);
 });
 
 test('a silenced member does not hold back the end of its group, and is notified after the silence', () => {
@@ -287,7 +295,7 @@ test('thousands of failures at once are saved in commands that Raft accepts', ()
   harness.settle();
   for (let n = 0; n < 2_000; n++)
     harness.fsm.commit(setCheck(`web-${n}`, 'critical', { output: 'x'.repeat(2_000) }));
-  harness.settle();
+  harness.pass(5_000);
   expect(harness.sent).toHaveLength(2_000);
 });
 
@@ -299,11 +307,12 @@ test('the incident id of a problem from the catalog is valid in an HTTP header',
   expect(harness.sent[0]!.incident).toMatch(/^[\w-]+$/);
 });
 
-test('while nodes keep failing, problems wait for an outage for at most a minute', () => {
+test('while nodes keep failing, problems wait for an outage for at most ten seconds', () => {
   const harness = routed();
   // One per second.
-  for (let n = 0; n < 64; n++) harness.set(`web-${n}`, 'critical');
-  expect(harness.sent).toHaveLength(4);
-  harness.set('web-64', 'critical');
-  expect(harness.sent).toHaveLength(64);
+  for (let n = 0; n < 64; n++) {
+    harness.set(`web-${n}`, 'critical');
+    const notified = new Set(harness.sent.flatMap(({ alerts }) => alerts.map(({ node }) => node)));
+    expect(notified.size).toBeGreaterThan(n - 10);
+  }
 });

@@ -28,7 +28,7 @@ test('a failed check is notified once, and so is its recovery', async () => {
   const { cluster, receivers, set } = await start(oneReceiver);
   await set('web', 'passing');
   await set('web', 'critical');
-  await cluster.settle(1_000);
+  await cluster.settle(4_000);
   expect(receivers.take()).toEqual(['ops firing 1: web/up']);
   await set('web', 'passing');
   await cluster.settle(600_000);
@@ -38,11 +38,11 @@ test('a failed check is notified once, and so is its recovery', async () => {
 test('the next leader sends only what was not delivered', async () => {
   const { cluster, receivers, set } = await start(oneReceiver, 3);
   await set('web', 'critical');
-  await cluster.settle(1_000);
+  await cluster.settle(4_000);
   expect(receivers.take()).toEqual(['ops firing 1: web/up']);
   receivers.answer = () => ({ kind: 'retry', reason: 'HTTP 503' });
   await set('db', 'critical');
-  await cluster.settle(100);
+  await cluster.settle(3_100);
   const [first] = receivers.received;
   (await cluster.leader()).crash();
   receivers.received.length = 0;
@@ -84,10 +84,10 @@ test('the heartbeat ends without a quorum, and one of the remaining servers noti
 test('after a restore, a new cluster notifies only the failures that the old one had not delivered', async () => {
   const old = await start(oneReceiver);
   await old.set('web', 'critical');
-  await old.cluster.settle(1_000);
+  await old.cluster.settle(4_000);
   old.receivers.answer = () => ({ kind: 'retry', reason: 'HTTP 503' });
   await old.set('db', 'critical');
-  await old.cluster.settle(1_000);
+  await old.cluster.settle(4_000);
   const pieces = await until(old.cluster, saveSnapshot(old.cluster.servers[0]!.rpc));
   const { cluster, receivers, set } = await start(oneReceiver, 1, 'new cluster');
   await until(cluster, restoreSnapshot(cluster.servers[0]!.rpc, 'restore-1', pieces));

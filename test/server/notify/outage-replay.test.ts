@@ -37,7 +37,7 @@ async function start(meta: Record<string, string>, { healthyCount = 100, servers
   return { cluster, write, set, messagesAfter };
 }
 
-test('a power failure is five messages, and hosts that stay down do not hide the recovery of the others', async () => {
+test('a power failure is four messages, and hosts that stay down do not hide the recovery of the others', async () => {
   const { cluster, set, messagesAfter } = await start({ env: 'prod', room: 'b' }, { servers: 3 });
   await set(hosts.slice(0, 30), 'critical');
   (await cluster.leader()).crash();
@@ -45,36 +45,34 @@ test('a power failure is five messages, and hosts that stay down do not hide the
   const failures = await messagesAfter(90_000);
   // The former leader stays down, which is another problem.
   expect(failures.pop()!.alerts).toMatchObject([{ check: '_server_voter' }]);
-  expect(failures.map(({ kind, total }) => `${kind} ${total}`)).toEqual([
-    ...Array(4).fill('firing 1'),
-    'outage 200',
-  ]);
-  expect(failures[4]!.title).toContain('[Outage of datacenter dc1] up on 200 nodes');
-  expect(failures[4]!.text).toContain('The nodes have in common: room=b\n');
+  expect(failures).toHaveLength(4);
+  expect(failures[3]!.title).toContain('[Outage of datacenter dc1] up on 200 nodes');
+  expect(failures[3]!.text).toContain('The nodes have in common: room=b\n');
 
   await set(hosts.slice(0, 198), 'passing');
   const recoveries = await messagesAfter(90_000);
-  expect(recoveries.map(({ kind, total }) => `${kind} ${total}`)).toEqual([
-    ...Array(4).fill('resolved 1'),
-    'partly_resolved 198',
-  ]);
-  expect(recoveries[4]!.text).toContain('Still failing: up on web-199, up on web-200');
+  expect(recoveries.map(({ kind, total }) => `${kind} ${total}`)).toEqual(['partly_resolved 198']);
+  expect(recoveries[0]!.text).toContain('Still failing: up on web-199, up on web-200');
 
   await set(hosts.slice(198), 'passing');
   expect(await messagesAfter(10_000)).toMatchObject([{ kind: 'resolved', total: 2 }]);
 });
 
-test('with `depends_on`, a failed switch is one message that names it, also when it is detected after its hosts', async () => {
+test('with `depends_on`, a failed switch is one message, and one outage that names it, also when it is detected after its hosts', async () => {
   const { write, set, messagesAfter } = await start({ depends_on: 'switch' });
   await set(hosts.slice(0, 50), 'critical');
   await write(setCheck('switch', 'critical'));
   await set(hosts.slice(50), 'critical');
   expect(await messagesAfter(90_000)).toMatchObject([
+    { kind: 'firing', alerts: [{ node: 'switch' }] },
     { kind: 'outage', total: 201, text: expect.stringContaining('Cause: check up on switch') },
   ]);
   await write(setCheck('switch', 'passing'));
   await set(hosts, 'passing');
-  expect(await messagesAfter(10_000)).toMatchObject([{ kind: 'resolved', total: 201 }]);
+  expect(await messagesAfter(10_000)).toMatchObject([
+    { kind: 'resolved', total: 1 },
+    { kind: 'resolved', total: 201 },
+  ]);
 });
 
 test('the hosts behind a silenced switch cause no message', async () => {
@@ -84,10 +82,10 @@ test('the hosts behind a silenced switch cause no message', async () => {
   expect(await messagesAfter(60_000)).toEqual([]);
 });
 
-test('200 of 1,000 hosts are below the share of an outage, and are five messages too', async () => {
+test('200 of 1,000 hosts are below the share of an outage, and are four messages', async () => {
   const { set, messagesAfter } = await start({ room: 'b' }, { healthyCount: 800 });
   await set(hosts, 'critical');
   const messages = await messagesAfter(90_000);
-  expect(messages.map(({ total }) => total)).toEqual([1, 1, 1, 1, 196]);
-  expect(messages[4]!.text).toContain('room=b');
+  expect(messages.map(({ total }) => total)).toEqual([62, 124, 186, 200]);
+  expect(messages[3]!.text).toContain('room=b');
 });

@@ -4,8 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { transitionOf } from '../../../server/notify/incidents/transitions.ts';
-import type { Notification } from '../../../server/notify/notification.ts';
+import type { Alert, Notification } from '../../../server/notify/notification.ts';
 import type { Violations } from './violations.ts';
 
 interface Arrival {
@@ -84,8 +83,8 @@ export class NotificationsChecker {
   difference(receiver: string, events: readonly HealthEvent[]): string {
     const newest = [...this.#incidents.values()].filter((each) => each.receiver === receiver);
     const { started, open, optional } = problemsOf(events);
-    const offsets = new Set(newest.flatMap(({ alerts }) => alerts.map(({ offset }) => offset)));
-    const missing = started.find(({ Offset }) => !offsets.has(Offset));
+    const alerts = newest.flatMap((each) => each.alerts);
+    const missing = started.find((event) => !alerts.some((alert) => covers(alert, event)));
     if (missing !== undefined) return `${receiver} was not notified of event ${missing.Offset}`;
     const firing = newest
       .flatMap(({ kind, alerts }) => (kind === 'resolved' ? [] : alerts.map(nameOf)))
@@ -105,9 +104,16 @@ function nameOf({ node, check }: { readonly node: string; readonly check: string
   return `${node}/${check}`;
 }
 
+/** Failures that follow each other closely are one problem, which has the offset of the first and the end of the last. */
+function covers(alert: Alert, { Node, Check, Offset, ObservedAt, Time }: HealthEvent): boolean {
+  if (alert.node !== Node || alert.check !== Check || alert.offset > Offset) return false;
+  const failedMs = Math.min(Date.parse(ObservedAt || Time), Date.parse(Time));
+  return alert.offset === Offset || (alert.resolvedMs ?? Infinity) >= failedMs;
+}
+
 /**
- * The events that start a problem, and the nodes and checks that still have one. `optional`: failing checks whose agent has left since
- * their last event. Whether they are open depends on the time since then.
+ * The events that start a failure, and the nodes and checks that still fail. `optional`: those whose agent has left, or that were
+ * removed, since their last failure. Whether they are open depends on the time since then.
  */
 function problemsOf(events: readonly HealthEvent[]) {
   const started: HealthEvent[] = [];
@@ -115,24 +121,23 @@ function problemsOf(events: readonly HealthEvent[]) {
   const optional = new Set<string>();
   const left = new Set<string>();
   for (const event of events) {
-    const transition = transitionOf(event);
-    if (transition === null || transition.kind === 'outage') continue;
-    const { node } = transition;
-    const ofNode = (names: Set<string>) => [...names].filter((name) => name.startsWith(`${node}/`));
-    if (transition.kind === 'problem' && left.has(node)) optional.add(nameOf(transition));
-    else if (transition.kind === 'problem') {
-      if (!optional.delete(nameOf(transition)) && !open.has(nameOf(transition))) started.push(event);
-      open.add(nameOf(transition));
-    } else if (transition.kind === 'ended') {
-      for (const names of [open, optional]) names.delete(nameOf(transition));
-    } else if (transition.kind === 'nodeBack') {
-      open.delete(`${node}/`);
-      left.delete(node);
-    } else if (transition.kind === 'nodeLeft' || transition.kind === 'nodeGone') {
+    const { Kind, Node: node, Check: check, To } = event;
+    if (!/^(node|check)\./.test(Kind) || check === 'serfHealth') continue;
+    const name = nameOf({ node, check });
+    const isFailure = ['warning', 'critical', 'stale', 'failed', 'missing'].includes(To);
+    if (Kind === 'node.left' || Kind === 'node.reaped') {
       left.add(node);
-      open.delete(`${node}/`);
-      for (const name of ofNode(open)) if (open.delete(name)) optional.add(name);
-      if (event.Kind === 'node.reaped') for (const name of ofNode(optional)) optional.delete(name);
+      for (const each of open) if (each.startsWith(`${node}/`) && open.delete(each)) optional.add(each);
+    } else if (Kind === 'check.removed') {
+      if (open.delete(name)) optional.add(name);
+    } else if (isFailure && check !== '' && left.has(node)) {
+      optional.add(name);
+    } else if (isFailure) {
+      if (!optional.delete(name) && !open.has(name)) started.push(event);
+      open.add(name);
+    } else if (To === 'passing' || To === 'alive') {
+      for (const names of [open, optional]) names.delete(name);
+      if (check === '') left.delete(node);
     }
   }
   return { started, open, optional };

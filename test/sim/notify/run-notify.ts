@@ -31,7 +31,7 @@ const receivers = ['unsteady', 'grouped', 'chat'];
 const settings: NotifySettings = {
   receivers: [webhook('unsteady'), webhook('grouped'), { ...webhook('chat'), type: 'slack' }],
   routes: [
-    { receiver: 'unsteady', flapping: false },
+    { receiver: 'unsteady', delay: '0s', flapping: false },
     { receiver: 'grouped', group: 'datacenter', group_interval: '10s', delay: '3s', repeat: '1m' },
     { receiver: 'chat' },
   ],

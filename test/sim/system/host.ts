@@ -242,7 +242,12 @@ export class SystemHost {
     const { config, host } = this.#ports;
     const address = { host: host.site, port: config.bind.port };
     const checks = this.programs.map(({ name, port }) => {
-      const parsed = parseCheckDefinition({ name, tcp: `${host.site}:${port}`, interval: checkInterval });
+      const parsed = parseCheckDefinition({
+        name,
+        tcp: `${host.site}:${port}`,
+        interval: checkInterval,
+        start_period: '0s',
+      });
       if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
       return parsed.definition;
     });

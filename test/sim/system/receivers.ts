@@ -10,9 +10,11 @@ export const receiverNames: readonly string[] = ['steady', 'unsteady'];
 /** A request that a firewall drops fails after this time. */
 const timeoutMs = 10_000;
 
-/** Every problem is notified at once. `test/sim/notify` simulates groups, silences, dependencies, flapping and outages. */
+/** Every problem of a node or check is notified at once. `test/sim/notify` simulates groups, silences, dependencies, flapping and outages. */
 export const notifySettings: NotifySettings = {
-  routes: [{ receiver: [...receiverNames], flapping: false }],
+  routes: [
+    { receiver: [...receiverNames], match: { kind: ['node', 'check'] }, delay: '0s', flapping: false },
+  ],
   outage: { min: 1_000 },
   heartbeat: { url: 'https://example.com/heartbeat', interval: `${heartbeatIntervalMs}ms` },
   receivers: receiverNames.map((name) => ({ type: 'webhook', name, url: 'https://example.com' })),

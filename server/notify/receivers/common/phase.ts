@@ -8,6 +8,7 @@ const phases: Readonly<Record<NotificationKind, Phase>> = {
   repeat: 'firing',
   partly_resolved: 'firing',
   flapping: 'firing',
+  summary: 'firing',
   outage: 'firing',
   quorum_lost: 'firing',
   test: 'firing',

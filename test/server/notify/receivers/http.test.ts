@@ -182,8 +182,6 @@ test('Alertmanager gets an alert for each listed check, and one for the others',
     { alertname: 'Disk', node: 'web-1', team: 'shop', source: 'rollcall' },
     { alertname: 'RollcallIncident', incident: firing.incident },
   ]);
-  await send(config, { ...firing, kind: 'flapping' });
-  expect(names()).toMatchObject([{ alertname: 'Disk', flapping: 'true' }]);
   // Several servers may post it: the labels are the same.
   await send(config, { ...firing, kind: 'quorum_lost' });
   expect(names()).toEqual([{ alertname: 'QuorumLost', severity: 'critical', source: 'rollcall' }]);

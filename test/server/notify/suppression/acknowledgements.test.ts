@@ -3,21 +3,14 @@ import type { RpcPeer } from '../../../../proto/rpc.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
 import { acknowledgementsMax } from '../../../../server/fsm/tables/acknowledgements.ts';
 import { ackUrl, isSigned } from '../../../../server/notify/ack-links.ts';
-import { suppressedBy } from '../../../../server/notify/suppression/suppression.ts';
+import { acknowledgedBy } from '../../../../server/notify/suppression/suppression.ts';
+import { listProblems } from '../../../../server/problems/list.ts';
 import { TestCluster, until } from '../../cluster.ts';
 import { checkOf, FsmHarness, put, turned } from '../../fsm-harness.ts';
 
-function why({ fsm, timeMs }: FsmHarness, offset: number, incident = ''): string | null {
-  const alert = {
-    node: 'web-1',
-    check: 'http',
-    service: '',
-    name: '',
-    labels: {},
-    offset,
-    incidents: [incident],
-  };
-  return suppressedBy(fsm.state, alert, timeMs)?.reason ?? null;
+function who(harness: FsmHarness): string | null {
+  const { state } = harness.fsm;
+  return acknowledgedBy(state, listProblems(state, harness).find(({ ended }) => ended === null)!, []);
 }
 
 function acknowledge(harness: FsmHarness, fields: { incident?: string; node?: string; check?: string }) {
@@ -28,23 +21,16 @@ function acknowledge(harness: FsmHarness, fields: { incident?: string; node?: st
 test('an acknowledgement applies to the failure of its time, and not to the next one', () => {
   const harness = new FsmHarness();
   harness.journal('web-1', [put(1, checkOf('http')), turned(2, 'http', 'critical')]);
-  const first = harness.fsm.state.events.last;
   acknowledge(harness, { node: 'web-1', check: 'http' });
-  expect(why(harness, first)).toBe('taken by ann');
+  expect(who(harness)).toBe('ann');
   harness.journal('web-1', [turned(3, 'http', 'passing'), turned(4, 'http', 'critical')]);
-  expect(why(harness, harness.fsm.state.events.last)).toBeNull();
+  expect(who(harness)).toBeNull();
 });
 
-test('an acknowledged incident includes its alerts until then, and is part of a snapshot', () => {
+test('an acknowledged incident is part of a snapshot', () => {
   const harness = new FsmHarness();
   harness.alive('web-1');
   acknowledge(harness, { incident: '1a2b3c4d-7' });
-  const { last } = harness.fsm.state.events;
-  expect([
-    why(harness, last, '1a2b3c4d-7'),
-    why(harness, last + 1, '1a2b3c4d-7'),
-    why(harness, last),
-  ]).toEqual(['taken by ann', null, null]);
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(harness.fsm.state))) builder.addPiece(piece);
   expect(builder.finish().acknowledgements).toEqual(harness.fsm.state.acknowledgements);

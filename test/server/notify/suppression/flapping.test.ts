@@ -1,10 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  type Flap,
-  percentOf,
-  steadyAtMs,
-  updateFlap,
-} from '../../../../server/notify/suppression/flapping.ts';
+import { type Flap, percentOf, updateFlap } from '../../../../server/notify/suppression/flapping.ts';
 
 const startMs = Date.parse('2026-12-21T03:00:00Z');
 const minuteMs = 60_000;
@@ -31,10 +26,9 @@ test('changes that are far apart are not flapping', () => {
   expect(after([0, 8, 16, 24, 32, 40])?.flapping).toBe(false);
 });
 
-test('it stays flapping between the two thresholds, and is steady at the time that was predicted', () => {
+test('it stays flapping between the two thresholds, and is steady at the lower one', () => {
   const flap = after([0, 1, 2, 3])!;
-  const steadyMs = steadyAtMs(flap)!;
-  expect((steadyMs - startMs) / minuteMs).toBe(21);
+  const steadyMs = startMs + 21 * minuteMs;
   expect(updateFlap(flap, steadyMs - 1, false)?.flapping).toBe(true);
   expect(updateFlap(flap, steadyMs, false)?.flapping).toBe(false);
   // Looking at it more often changes nothing.

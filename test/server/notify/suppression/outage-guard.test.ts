@@ -65,7 +65,7 @@ test('an outage begins when enough nodes have failed, and ends when most of them
   expect(fleet.survey()).toEqual({ begun: ['datacenter dc1 6/20'], ended: [] });
   expect(fleet.events.at(-1)).toMatchObject({
     Kind: 'outage.started',
-    Output: 'datacenter dc1: 6 of 20 nodes have failed within 60 s',
+    Output: 'datacenter dc1: 6 of 20 nodes went down or got a critical check within 60 s',
     Evidence: { Members: names(0, 6) },
   });
   const { offset } = fleet.fsm.state.outages.get('datacenter dc1')!;

@@ -104,11 +104,11 @@ test('the consequence of a failure names the cause at the root', () => {
   fleet.alive('router-1');
   fleet.check('db-1', 'postgres', 'critical', [{ node: 'router-1' }]);
   fleet.check('web-1', 'http', 'critical', [{ node: 'db-1', check: 'postgres' }]);
-  expect(fleet.why('web-1', 'http')).toBe('dependency: consequence of check postgres on db-1');
+  expect(fleet.why('web-1', 'http')).toBe('parent: consequence of check postgres on db-1');
   expect(fleet.why('db-1', 'postgres')).toBeNull();
   fleet.failed('router-1');
-  expect(fleet.why('web-1', 'http')).toBe('dependency: consequence of the failure of node router-1');
-  expect(fleet.why('db-1', 'postgres')).toBe('dependency: consequence of the failure of node router-1');
+  expect(fleet.why('web-1', 'http')).toBe('parent: consequence of the failure of node router-1');
+  expect(fleet.why('db-1', 'postgres')).toBe('parent: consequence of the failure of node router-1');
 });
 
 test('a failure beyond a healthy dependency is not the cause', () => {
@@ -129,10 +129,10 @@ test('a service is down when all its instances are', () => {
   fleet.check('web-2', 'http', 'critical', [{ service: 'db', node: 'db-1' }]);
   expect([fleet.why('web-1', 'http'), fleet.why('web-2', 'http')]).toEqual([
     null,
-    'dependency: consequence of check db:tcp on db-1',
+    'parent: consequence of check db:tcp on db-1',
   ]);
   fleet.failed('db-2');
-  expect(fleet.why('web-1', 'http')).toMatch(/^dependency/);
+  expect(fleet.why('web-1', 'http')).toMatch(/^parent/);
 });
 
 test('failures that only depend on each other are all notified', () => {
@@ -157,7 +157,7 @@ test('the metadata depends_on of a node applies to the node and its checks', () 
   fleet.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
   expect(fleet.why('web-1')).toBeNull();
   fleet.failed('router-2');
-  const expected = 'dependency: consequence of the failure of node router-2';
+  const expected = 'parent: consequence of the failure of node router-2';
   expect([fleet.why('web-1'), fleet.why('web-1', 'http')]).toEqual([expected, expected]);
 });
 
@@ -173,7 +173,7 @@ test('a failed check of an external node stands for the node', () => {
     checks: [{ ...check, serviceName: '', serviceTags: [] }],
   });
   fleet.check('web-1', 'http', 'critical', [{ node: 'switch-1' }]);
-  expect(fleet.why('web-1', 'http')).toBe('dependency: consequence of check ping on switch-1');
+  expect(fleet.why('web-1', 'http')).toBe('parent: consequence of check ping on switch-1');
   expect(fleet.why('switch-1', 'ping')).toBeNull();
 });
 

@@ -8,7 +8,9 @@ import { webhook } from '../receivers.ts';
 test('a notification has a link that acknowledges its incident, unless that is over', () => {
   const settings = { page_url: 'https://page.example', receivers: [webhook('ops')] };
   const harness = new CoreHarness(settings);
-  for (const status of ['critical', 'passing']) harness.set('web 1', status);
+  harness.set('web 1', 'critical');
+  harness.pass(3_000);
+  harness.set('web 1', 'passing');
   const keys = { logId: 'log-1234', linkKey: 'key' };
   const [firing, resolved] = harness.sent.map((notice) =>
     notificationOf(notice, notifyConfigOf(settings), keys),

@@ -68,7 +68,7 @@ test.each([
     '[Removed after 12 min] Disk on web-1',
     contentOf([alertOn('web-1', { ...over, status: '' })], { kind: 'resolved' }),
   ],
-  ['[Flapping] Disk on web-1', contentOf([alertOn('web-1')], { kind: 'flapping' })],
+  ['[Flapping, now critical] Disk on web-1', contentOf([alertOn('web-1')], { kind: 'flapping' })],
   ['[Acknowledged] Disk on web-1', contentOf([alertOn('web-1')], { kind: 'acknowledged' })],
   ['The servers have a quorum again', contentOf([], { kind: 'quorum_back' })],
 ])('title: %s', (expected, content) => {

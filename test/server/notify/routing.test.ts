@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { notifyConfigOf, notifySchema } from '../../../../proto/schema/notify/settings.ts';
-import { Routing } from '../../../../server/notify/incidents/routing.ts';
+import { notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
+import { targetsOf } from '../../../server/notify/routing.ts';
 
 test('without routes, the only warnings that are notified are those about hosts that are not monitored', () => {
   const receivers = [{ name: 'ops', type: 'webhook', url: 'https://example.com/' }];
-  const routing = new Routing(notifyConfigOf(notifySchema.parse({ receivers })));
+  const { routes } = notifyConfigOf(notifySchema.parse({ receivers }));
   const node = {
     node: 'web-1',
     datacenter: 'dc1',
@@ -15,7 +15,7 @@ test('without routes, the only warnings that are notified are those about hosts 
     meta: {},
   };
   const isNotified = (check: string) =>
-    routing.targets({ ...node, check, checkName: '' }, 'warning').has('ops');
+    targetsOf(routes, { ...node, check, checkName: '' }, 'warning').length > 0;
   expect(['disk', '_agent_sync', '_agent_name_conflict'].filter(isNotified)).toEqual([
     '_agent_sync',
     '_agent_name_conflict',

@@ -1,0 +1,227 @@
+/** The notices of all receivers, from their creation until they are delivered or have failed. Each step is recorded for Raft. */
+import type { ReceiverStatus } from '../../proto/rpc.ts';
+import { incidentKey, recordsOf, type SavedRecords } from '../fsm/tables/notify.ts';
+import type { DeliveryResult } from './notification.ts';
+import { earliest, type Now, never } from './now.ts';
+import { type Attempt, Outbox, summaryLane } from './outbox.ts';
+import type { NewNotice, ReceiverTraits } from './reconcile/types.ts';
+import type {
+  FailedNotice,
+  Notice,
+  Position,
+  ReceiverRecord,
+  RecentNotification,
+  RecordChanges,
+} from './records.ts';
+import { summarize } from './summary.ts';
+import { summaryOf } from './text/message-text.ts';
+
+export interface DeliveriesOptions {
+  readonly receivers: readonly ReceiverTraits[];
+  readonly logId: string;
+  /** A number in [0, 1). */
+  random(): number;
+  /** A notification has failed because its receiver is not in the configuration. */
+  onUnknownReceiver?(name: string): void;
+}
+
+const recentMax = 100;
+const failedMax = 1_000;
+export const unknownReceiver = 'the configuration of the leader has no receiver of this name';
+
+export class Deliveries {
+  readonly outboxes: ReadonlyMap<string, Outbox>;
+  readonly #options: DeliveriesOptions;
+  readonly #changes: RecordChanges;
+  readonly #receivers = new Map<string, ReceiverRecord>();
+  readonly #failed = new Map<number, FailedNotice>();
+  #sequence: number;
+  /** Of the newest notice that is in Raft. Later ones must not be sent yet. */
+  #savedSequence: number;
+
+  constructor(options: DeliveriesOptions, records: SavedRecords, changes: RecordChanges, now: Now) {
+    this.#options = options;
+    this.#changes = changes;
+    this.outboxes = new Map(
+      options.receivers.map(({ name, isForPeople, waitingMax }) => [
+        name,
+        new Outbox(options.random, isForPeople ? waitingMax : never),
+      ]),
+    );
+    for (const { name, destination = '' } of options.receivers) {
+      const saved = records.get(`receiver/${name}`) as ReceiverRecord | undefined;
+      const record = { delivered: 0, failed: 0, ...saved, destination };
+      this.#receivers.set(name, record);
+      if (saved?.destination !== destination) changes.put(`receiver/${name}`, record);
+    }
+    const failed = recordsOf<FailedNotice>(records, 'failed').sort(
+      (a, b) => a.notice.sequence - b.notice.sequence,
+    );
+    for (const one of failed) this.#failed.set(one.notice.sequence, one);
+    this.retryFailed(({ result }) => result.detail === unknownReceiver);
+    const notices = recordsOf<Notice>(records, 'notice').sort((a, b) => a.sequence - b.sequence);
+    for (const notice of notices) this.#route(notice, now);
+    // The last leader may have stopped between two batches, before it wrote the position.
+    const position = records.get('position') as Position | undefined;
+    this.#sequence = Math.max(position?.sequence ?? 0, notices.at(-1)?.sequence ?? 0);
+    this.#savedSequence = this.#sequence;
+  }
+
+  /** Of the newest notice. */
+  get sequence(): number {
+    return this.#sequence;
+  }
+
+  add(content: NewNotice, now: Now): void {
+    this.#sequence += 1;
+    const notice = { ...content, sequence: this.#sequence };
+    this.#save(notice);
+    this.#route(notice, now);
+  }
+
+  /** Replaces a backlog with a summary. */
+  combine(now: Now): void {
+    for (const [receiver, outbox] of this.outboxes) {
+      const summary = summarize(outbox.takeBacklog());
+      if (summary === null) continue;
+      const incident = `${this.#options.logId.slice(0, 8)}-summary-${this.#sequence}`;
+      const notice = {
+        ...summary.content,
+        receiver,
+        incident,
+        lane: summaryLane,
+        number: 1,
+        createdMs: now.wallMs,
+      };
+      if (notice.total > 0) this.add(notice, now);
+      outbox.drop(summary.replaced);
+      for (const each of summary.replaced) this.#changes.remove(noticeKey(each.sequence), unitOf(each));
+    }
+  }
+
+  /** All notices until now are in Raft. */
+  saved(): void {
+    this.#savedSequence = this.#sequence;
+  }
+
+  /** What to send now. */
+  toSend(now: Now): Attempt[] {
+    const attempts = [...this.outboxes.values()].flatMap((outbox) =>
+      outbox.take(now.elapsedMs, this.#savedSequence),
+    );
+    return attempts.filter((attempt) => {
+      const start = this.#failedStartOf(attempt.notice)?.result;
+      if (start === undefined) return true;
+      const reason = `not sent, because the first notification failed: ${start.detail}`;
+      this.settle(attempt, start.title, { kind: 'rejected', reason }, now);
+      return false;
+    });
+  }
+
+  /** The answer of the receiver, or why there was none. */
+  settle(attempt: Attempt, title: string, result: DeliveryResult, now: Now): void {
+    const outcome =
+      this.outboxes.get(attempt.notice.receiver)?.settle(attempt, result, now.elapsedMs) ?? 'retry';
+    if (outcome === 'retry' || attempt.isRefresh) return;
+    const detail = result.kind === 'delivered' ? result.detail : result.reason;
+    this.#finish(attempt.notice, { title, detail, result: outcome, atMs: now.wallMs });
+  }
+
+  /** Sends failed notifications again, in order. Returns their number. */
+  retryFailed(fits: (failed: FailedNotice) => boolean = () => true): number {
+    const failed = [...this.#failed.values()].filter(
+      (each) => fits(each) && this.outboxes.has(each.notice.receiver),
+    );
+    for (const { notice } of failed) {
+      this.#failed.delete(notice.sequence);
+      this.#changes.remove(failedKey(notice.sequence));
+      this.#save(notice);
+      this.outboxes.get(notice.receiver)!.add(notice);
+    }
+    return failed.length;
+  }
+
+  /** When `toSend` may return something, in cluster time. */
+  dueMs({ elapsedMs }: Now): number {
+    return earliest(this.outboxes.values(), (outbox) => outbox.dueMs(elapsedMs));
+  }
+
+  status(): Array<Omit<ReceiverStatus, 'openIncidents'>> {
+    return [...this.outboxes].map(([name, { count: waiting, oldestMs, isUnreachable, lastError }]) => {
+      const { delivered, failed } = this.#receivers.get(name)!;
+      return { name, delivered, failed, waiting, oldestMs, reachable: !isUnreachable, lastError };
+    });
+  }
+
+  #save(notice: Notice): void {
+    this.#changes.put(noticeKey(notice.sequence), notice, unitOf(notice));
+  }
+
+  #route(notice: Notice, now: Now): void {
+    const outbox = this.outboxes.get(notice.receiver);
+    outbox?.add(notice);
+    if (outbox !== undefined) return;
+    this.#finish(notice, {
+      title: summaryOf(notice),
+      detail: unknownReceiver,
+      result: 'failed',
+      atMs: now.wallMs,
+    });
+    this.#options.onUnknownReceiver?.(notice.receiver);
+  }
+
+  #finish(notice: Notice, end: Pick<RecentNotification, 'title' | 'detail' | 'result' | 'atMs'>): void {
+    const { sequence, receiver, incident, number, kind } = notice;
+    this.#changes.remove(noticeKey(sequence), unitOf(notice));
+    const recent: RecentNotification = { sequence, receiver, incident, number, kind, ...end };
+    this.#changes.put(`recent/${sequence % recentMax}`, recent);
+    if (end.result === 'failed') this.#fail({ notice, result: recent });
+    else this.#forgetFailed(notice);
+    const counts = this.#receivers.get(receiver);
+    if (counts === undefined) return;
+    const next = { ...counts, [end.result]: counts[end.result] + 1 };
+    this.#receivers.set(receiver, next);
+    this.#changes.put(`receiver/${receiver}`, next);
+  }
+
+  #fail(failed: FailedNotice): void {
+    const { sequence } = failed.notice;
+    this.#failed.set(sequence, failed);
+    this.#changes.put(failedKey(sequence), failed);
+    for (const oldest of this.#failed.keys()) {
+      if (this.#failed.size <= failedMax) break;
+      this.#failed.delete(oldest);
+      this.#changes.remove(failedKey(oldest));
+    }
+  }
+
+  /** For the end of an incident: its first notification, if that could not be delivered. */
+  #failedStartOf({ kind, receiver, incident }: Notice): FailedNotice | undefined {
+    if (kind !== 'resolved' && kind !== 'steady') return undefined;
+    return [...this.#failed.values()].find(
+      ({ notice }) => notice.receiver === receiver && notice.incident === incident && notice.number === 1,
+    );
+  }
+
+  /** A delivered notification replaces the failed ones of its incident. */
+  #forgetFailed({ receiver, incident }: Notice): void {
+    for (const [sequence, { notice }] of this.#failed) {
+      if (notice.receiver !== receiver || notice.incident !== incident) continue;
+      this.#failed.delete(sequence);
+      this.#changes.remove(failedKey(sequence));
+    }
+  }
+}
+
+/** A notice is written together with its incident. */
+function unitOf({ receiver, incident }: Notice): string {
+  return incidentKey({ receiver, id: incident });
+}
+
+function noticeKey(sequence: number): string {
+  return `notice/${sequence}`;
+}
+
+function failedKey(sequence: number): string {
+  return `failed/${sequence}`;
+}

@@ -1,0 +1,146 @@
+/** Who was notified of a problem or why not, and who would be notified of a failure. */
+import { ExpectedError } from '../../proto/errors.ts';
+import { startPeriodOf } from '../../proto/schema/check-labels.ts';
+import { serfHealth } from '../../proto/schema/constants.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
+import type { NotifyExplanation } from '../../proto/schema/rpc/notify.ts';
+import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
+import type { State } from '../fsm/state.ts';
+import { recordsOf } from '../fsm/tables/notify.ts';
+import { subjectOf } from '../problems/subject.ts';
+import { type Now, never } from './now.ts';
+import { beforeParentMs, notifiedCause, progressOf, readyMsOf } from './reconcile/due.ts';
+import { Pass } from './reconcile/pass.ts';
+import { type FailedNotice, type Notice, notifiedOf } from './records.ts';
+import type { Subject } from './route-match.ts';
+import { activeTarget, targetsOf } from './routing.ts';
+import { hasParent } from './suppression/dependencies.ts';
+import { outageDefaults } from './suppression/outage-guard.ts';
+import { suppressedBy } from './suppression/suppression.ts';
+import { durationText } from './text/message-text.ts';
+
+/** Returns a function for each of the open `problems`. A receiver counts as notified when it has accepted the notification. */
+export function notificationsOf(
+  state: Readonly<State>,
+  problems: readonly Problem[],
+  config: NotifyConfig | null,
+  now: Now,
+): (problem: Problem) => ProblemNotifications {
+  const previous = { atMs: now.elapsedMs, offset: state.events.last, sequence: 0 };
+  const routing = config?.receivers.length ? config : { routes: [], outage: outageDefaults };
+  const input = { state, problems, config: routing, receivers: [], logId: '', now, previous };
+  const pass = new Pass(input, notifiedOf(state.notify));
+  const failed = recordsOf<FailedNotice>(state.notify, 'failed').map(({ notice }) => notice);
+  const undelivered = new Set(
+    [...recordsOf<Notice>(state.notify, 'notice'), ...failed]
+      .filter(({ kind }) => ['firing', 'flapping', 'outage', 'summary'].includes(kind))
+      .flatMap(({ receiver, incident, number, alerts }) => [
+        ...(number === 1 ? [`${receiver} ${incident}`] : []),
+        ...alerts.map(({ offset }) => `${receiver} ${offset}`),
+      ]),
+  );
+  return (problem) => {
+    const notified = new Set<string>();
+    const waiting = new Set<string>();
+    for (const {
+      incident: { receiver, id },
+      member,
+    } of pass.memberships(problem)) {
+      const isWaiting =
+        undelivered.has(`${receiver} ${id}`) || undelivered.has(`${receiver} ${member.alert.offset}`);
+      (isWaiting ? waiting : notified).add(receiver);
+    }
+    const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
+    for (const { name, sent } of warning?.receivers ?? []) (sent > 0 ? notified : waiting).add(name);
+    const withheld = withheldOf(pass, problem, notified, waiting);
+    return { notified: [...notified].sort(), withheld, acknowledgedBy: pass.acknowledgedBy(problem) ?? '' };
+  };
+}
+
+function withheldOf(
+  pass: Pass,
+  problem: Problem,
+  notified: ReadonlySet<string>,
+  waiting: ReadonlySet<string>,
+): ProblemNotifications['withheld'] {
+  const suppression = pass.suppression(problem);
+  if (suppression?.kind === 'parent') {
+    // The token of the reader may not cover the parent.
+    return { reason: 'parent', text: 'its node or something that it depends on is down' };
+  }
+  if (suppression !== null)
+    return { reason: suppression.kind, text: `${suppression.kind.replace('_', ' ')}: ${suppression.reason}` };
+  if (waiting.size > 0)
+    return { reason: 'delivery', text: `not yet delivered to ${[...waiting].join(', ')}` };
+  if (pass.input.config.routes.length === 0)
+    return { reason: 'no_route', text: 'no receivers are configured' };
+  if (problem.kind === 'server') return null;
+  const all = pass.targets(problem);
+  const targets = all.filter(
+    (each) => !notified.has(each.receiver) && pass.target(problem, each.receiver) === each,
+  );
+  if (targets.length === 0) {
+    if (notified.size > 0) return null;
+    return {
+      reason: 'no_route',
+      text: all.length > 0 ? 'outside the hours of its routes' : 'no route matches',
+    };
+  }
+  const by = pass.acknowledgedBy(problem);
+  if (by !== null) return { reason: 'acknowledged', text: `acknowledged by ${by}` };
+  const delayed = targets.filter((target) => notifiedCause(pass, problem, target) === undefined);
+  if (delayed.length === 0) return { reason: 'cause', text: 'its cause is notified instead' };
+  pass.progress.set(problem.id, progressOf(pass, problem)!);
+  const texts = delayed.map(({ receiver }) => {
+    const leftMs = readyMsOf(pass, problem, receiver, problem.severity) - pass.now.elapsedMs;
+    if (leftMs === never) return `${receiver} if it fails again`;
+    return leftMs > 0
+      ? `${receiver} in ${durationText(leftMs)}`
+      : `${receiver} with the next message of its group`;
+  });
+  return { reason: 'delay', text: `delay: ${texts.join(', ')}` };
+}
+
+/** For a check, or for the node if `check` is ''. Throws NOT_FOUND if the catalog does not have it. */
+export function explain(
+  state: Readonly<State>,
+  config: NotifyConfig | null,
+  { node, check }: Pick<Subject, 'node' | 'check'>,
+  wallMs: number,
+): NotifyExplanation {
+  const row = state.catalog.check(node, check);
+  if (state.catalog.node(node) === undefined) throw new ExpectedError('NOT_FOUND', `No node ${node}`);
+  if (check !== '' && row === undefined) throw new ExpectedError('NOT_FOUND', `No check ${check} on ${node}`);
+  const subject = subjectOf(state.catalog, node, check === serfHealth ? '' : check);
+  const routes = config?.routes ?? [];
+  const parentMs = hasParent(state.catalog, subject) ? beforeParentMs : 0;
+  const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
+  const receivers = severities.flatMap((severity) => {
+    const targets = targetsOf(routes, subject, severity);
+    // A route without hours hides the later ones for its receivers.
+    const reachable = targets.filter(
+      ({ receiver }, n) =>
+        !targets.slice(0, n).some((each) => each.receiver === receiver && each.route.hours === null),
+    );
+    return reachable.map((target) => {
+      const { receiver, route, delayMs, escalatesAfterMs } = target;
+      return {
+        severity,
+        receiver,
+        route: routes.indexOf(route) + 1,
+        afterMs: Math.max(delayMs + escalatesAfterMs, parentMs) + route.groupWaitMs,
+        escalation: escalatesAfterMs > 0,
+        repeatMs: route.repeatMs,
+        group: route.group,
+        activeNow: activeTarget(targets, receiver, wallMs) === target,
+      };
+    });
+  });
+  const suppression = suppressedBy(state, { ...subject, name: subject.checkName }, wallMs);
+  return {
+    configured: (config?.receivers.length ?? 0) > 0,
+    suppressed: suppression === null ? '' : `${suppression.kind}: ${suppression.reason}`,
+    startPeriodMs: row === undefined ? 0 : startPeriodOf(row),
+    receivers,
+  };
+}

@@ -1,0 +1,107 @@
+/** Adds new problems to an incident, and makes its notification. */
+import { createHash } from 'node:crypto';
+import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { outageOf } from '../suppression/outage-guard.ts';
+import { type Batch, membersMax } from './batches.ts';
+import { alertOf, failingContent, notify } from './content.ts';
+import type { News } from './due.ts';
+import { groupBy, type Pass } from './pass.ts';
+import type { ReceiverInput } from './types.ts';
+
+/** The incident after the notification; `[]` for an outage of which the receiver knows only a few problems. */
+export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Incident[] {
+  const before = batch.incident?.members ?? [];
+  const knownCount = batch.news.filter(({ known }) => known !== undefined).length;
+  const news = rareFirst(batch.news).slice(0, membersMax - before.length + knownCount);
+  const added = news.map((each) => memberOf(pass, receiver, batch, each));
+  const keys = new Set(added.map(({ key }) => key));
+  const kept = before.filter(({ key }) => !keys.has(key));
+  for (const { key } of kept) keys.add(key);
+  const others = restOfOutage(pass, receiver.name, batch, keys)
+    .slice(0, Math.max(0, membersMax - keys.size))
+    .map((each) => memberOf(pass, receiver, batch, each));
+  const members = [...added, ...kept, ...others];
+  const failing = members.filter(({ current }) => current !== null);
+  if (news.length === 0 && failing.length < pass.input.config.outage.min) return [];
+  const incident = {
+    ...(batch.incident ?? newIncident(pass, receiver.name, batch, members[0]!)),
+    scope: batch.scope,
+    members,
+  };
+  const content = failingContent(pass, incident, failing);
+  const isFlapping = content.kind === 'firing' && failing.every(({ flapping }) => flapping === 'yes');
+  const kind = isFlapping && knownCount === 0 ? 'flapping' : content.kind;
+  return [notify(pass, incident, { ...content, kind })];
+}
+
+/** A notification lists only its first alerts. One full disk must not be hidden among 200 failed nodes. */
+function rareFirst(news: readonly News[]): News[] {
+  const byName = groupBy(news, ({ problem }) => problem.checkName);
+  const sorted = [...byName.values()].sort((a, b) => a.length - b.length).flat();
+  return sorted.sort((a, b) => a.severity.localeCompare(b.severity));
+}
+
+function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: News): Member {
+  const { problem, severity, target, known } = news;
+  const progress = pass.progress.get(problem.id)!;
+  const due = progress.due.map((each) =>
+    each.receiver === receiver.name ? { ...each, isNotified: true } : each,
+  );
+  pass.progress.set(problem.id, { ...progress, due });
+  const isFlapping =
+    known === undefined ? pass.countChange(receiver.name, problem.key) : known.member.flapping !== 'no';
+  const alert = alertOf(problem, kind);
+  return {
+    key: problem.key,
+    problem: problem.id,
+    alert: severity === problem.severity ? alert : { ...alert, status: severity },
+    severity,
+    current: severity,
+    changedMs: pass.now.elapsedMs,
+    notifiedMs: pass.now.elapsedMs,
+    notifiedOffset: pass.input.state.events.last,
+    isAcknowledged: false,
+    flapping:
+      isFlapping && target.route.flapping && !receiver.ungrouped && kind !== 'combined' ? 'yes' : 'no',
+    notifiesEnd: target.route.resolved,
+  };
+}
+
+/** An outage also counts the problems that were notified before it was detected, and the consequences of an unplanned failure. */
+function restOfOutage(
+  pass: Pass,
+  receiver: string,
+  { scope, incident }: Batch,
+  keys: ReadonlySet<string>,
+): News[] {
+  if (scope === '') return [];
+  return [...pass.newest.values()].flatMap((problem) => {
+    const { key, severity, ended } = problem;
+    if (ended !== null || severity !== 'critical' || keys.has(key)) return [];
+    const target = pass.target(problem, receiver);
+    if (target === undefined || outageOf(pass.input.state, problem)?.scope !== scope) return [];
+    const all = pass.memberships(problem).filter((each) => each.incident.receiver === receiver);
+    if (all.some((each) => each.incident.scope !== '')) return [];
+    const [known] = all;
+    const suppression = pass.suppression(problem);
+    const isConsequence =
+      suppression?.parent?.isSilenced === false && suppression.parent.node !== problem.node;
+    const isListed =
+      known === undefined
+        ? isConsequence && problem.failingMs >= target.delayMs + target.escalatesAfterMs
+        : incident?.scope !== scope && (suppression === null || isConsequence);
+    return isListed ? [{ problem, severity, target, known, atMs: pass.now.elapsedMs }] : [];
+  });
+}
+
+function newIncident(
+  { input }: Pass,
+  receiver: string,
+  { kind, lane, scope }: Batch,
+  first: Member,
+): Incident {
+  // Ids are sent in HTTP and mail headers, which do not allow all characters.
+  const digest = createHash('sha256').update(`${lane} ${scope} ${input.previous.sequence}`).digest('hex');
+  const id = `${input.logId.slice(0, 8)}-${first.alert.offset}-${digest.slice(0, 8)}`;
+  return { id, receiver, kind, lane, scope, hasEnded: false, number: 0, notifiedMs: 0, members: [] };
+}

@@ -1,0 +1,116 @@
+/** The working data of one call of `reconcile`. */
+import type { Severity } from '../../../proto/schema/notify/settings.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { type Now, never } from '../now.ts';
+import { activeTarget, type Target, targetsOf } from '../routing.ts';
+import { type Flap, updateFlap } from '../suppression/flapping.ts';
+import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/suppression.ts';
+import type { NewNotice, Notified, Progress, ReconcileInput } from './types.ts';
+
+export interface Membership {
+  readonly incident: Incident;
+  readonly member: Member;
+}
+
+export class Pass {
+  readonly input: ReconcileInput;
+  readonly now: Now;
+  readonly before: Notified;
+  /** By id, oldest first. */
+  readonly problems: ReadonlyMap<string, Problem>;
+  /** By key: the open problem, or else the last one. */
+  readonly newest = new Map<string, Problem>();
+  readonly progress = new Map<string, Progress>();
+  readonly flap: Map<string, Flap>;
+  readonly notices: NewNotice[] = [];
+  readonly refreshes: NewNotice[] = [];
+  dueMs = never;
+  readonly #memberships: ReadonlyMap<string, readonly Membership[]>;
+  readonly #targets = { warning: new Map<Problem, Target[]>(), critical: new Map<Problem, Target[]>() };
+  readonly #suppressions = new Map<Problem, Suppression | null>();
+
+  constructor(input: ReconcileInput, before: Notified) {
+    this.input = input;
+    this.now = input.now;
+    this.before = before;
+    const kept = [...before.progress.values()].flatMap(({ ended }) => ended ?? []);
+    // `server/self-monitoring` sends the warnings about servers, because they must not depend on this code.
+    const all = [...kept, ...input.problems].filter(({ kind }) => kind !== 'server');
+    this.problems = new Map(all.sort((a, b) => a.offset - b.offset).map((each) => [each.id, each]));
+    for (const problem of this.problems.values()) {
+      if (this.newest.get(problem.key)?.ended !== null) this.newest.set(problem.key, problem);
+    }
+    this.flap = new Map([...before.flap].filter(([, flap]) => updateFlap(flap, this.now.elapsedMs, false)));
+    this.#memberships = membershipsOf(before.incident.values());
+  }
+
+  /** Whether this cluster time has come. If not, `reconcile` asks to be called then. */
+  hasReached(atMs: number): boolean {
+    if (atMs <= this.now.elapsedMs) return true;
+    this.dueMs = Math.min(this.dueMs, atMs);
+    return false;
+  }
+
+  targets(problem: Problem, severity = problem.severity): readonly Target[] {
+    const known = this.#targets[severity];
+    if (!known.has(problem)) known.set(problem, targetsOf(this.input.config.routes, problem, severity));
+    return known.get(problem)!;
+  }
+
+  target(problem: Problem, receiver: string, severity?: Severity): Target | undefined {
+    return activeTarget(this.targets(problem, severity), receiver, this.now.wallMs);
+  }
+
+  /** The open incidents of all receivers that had this node, check or service before this call. */
+  memberships({ key }: Problem): readonly Membership[] {
+    return this.#memberships.get(key) ?? [];
+  }
+
+  causes({ causes }: Problem): Problem[] {
+    return causes.flatMap((key) => this.newest.get(key) ?? []);
+  }
+
+  suppression(problem: Problem): Suppression | null {
+    if (!this.#suppressions.has(problem)) {
+      const found = suppressionOf(this.input.state, problem, this.causes(problem), this.now.wallMs);
+      this.#suppressions.set(problem, found);
+    }
+    return this.#suppressions.get(problem)!;
+  }
+
+  /** The problem of a service is also acknowledged when all its causes are. */
+  acknowledgedBy(problem: Problem): string | null {
+    const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.memberships(each));
+    const inherited = this.causes(problem).map(by);
+    return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));
+  }
+
+  /** Counts a failure or recovery, once per call. Returns whether the subject is flapping for this receiver. */
+  countChange(receiver: string, key: string): boolean {
+    const name = `${receiver}/${key}`;
+    // It may have become steady since its last change.
+    const before = updateFlap(this.before.flap.get(name) ?? null, this.now.elapsedMs, false);
+    const flap = updateFlap(before, this.now.elapsedMs, true)!;
+    this.flap.set(name, flap);
+    return flap.flapping;
+  }
+}
+
+/** By key of the problem. One that was notified before its outage was detected is in two incidents of a receiver. */
+export function membershipsOf(incidents: Iterable<Incident>): Map<string, Membership[]> {
+  const open = [...incidents].filter(({ hasEnded }) => !hasEnded);
+  const all = open.flatMap((incident) => incident.members.map((member) => ({ incident, member })));
+  return groupBy(all, ({ member }) => member.key);
+}
+
+/** `Map.groupBy` needs Node.js 21. */
+export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, T[]> {
+  const groups = new Map<Key, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (groups.has(key)) groups.get(key)!.push(item);
+    else groups.set(key, [item]);
+  }
+  return groups;
+}

@@ -1,0 +1,48 @@
+/** Which receivers are notified of a problem, and by which route. */
+import type { RouteConfig, Severity } from '../../proto/schema/notify/settings.ts';
+import { isActive } from './route-hours.ts';
+import { matches, type Subject } from './route-match.ts';
+
+/** Deployments often fail a check for a moment. Gossip has confirmed a failed node already, so nodes have no delay. */
+export const defaultDelayMs = 3_000;
+
+export interface Target {
+  readonly receiver: string;
+  readonly route: RouteConfig;
+  readonly delayMs: number;
+  /** Time after the delay in which others can acknowledge the problem; 0 unless the receiver is in `escalate_to`. */
+  readonly escalatesAfterMs: number;
+}
+
+/** The receivers of all routes that match, at any hour, in the order of the routes. */
+export function targetsOf(routes: readonly RouteConfig[], subject: Subject, severity: Severity): Target[] {
+  const isNode = subject.check === '' && subject.service === '';
+  return routes
+    .filter(({ match }) => matches(match, subject, severity))
+    .flatMap((route) => {
+      const delayMs = route.delayMs ?? (isNode ? 0 : defaultDelayMs);
+      const targets = (names: readonly string[] = [], escalatesAfterMs = 0) =>
+        names.map((receiver) => ({ receiver, route, delayMs, escalatesAfterMs }));
+      return [
+        ...targets(route.receivers),
+        ...targets(route.escalation?.receivers, route.escalation?.afterMs),
+      ];
+    });
+}
+
+/** The first route that names the receiver and applies at this time, in Unix milliseconds. */
+export function activeTarget(
+  targets: readonly Target[],
+  receiver: string,
+  wallMs: number,
+): Target | undefined {
+  return targets.find((target) => target.receiver === receiver && isActive(target.route.hours, wallMs));
+}
+
+/** The values of the fields and labels by which problems are grouped, such as `datacenter=dc1 service=web`. */
+export function groupOf(names: readonly string[], subject: Subject, severity: Severity): string {
+  const { node, check, datacenter, labels } = subject;
+  const service = subject.serviceName || subject.service;
+  const values = new Map(Object.entries({ ...labels, node, service, check, datacenter, severity }));
+  return names.map((name) => `${name}=${values.get(name) ?? ''}`).join(' ');
+}

@@ -1,0 +1,60 @@
+import { expect, test } from 'vitest';
+import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { explain, notificationsOf } from '../../../server/notify/explain.ts';
+import { listProblems } from '../../../server/problems/list.ts';
+import { acknowledge, silenceNodes } from './commands.ts';
+import { type Route, Scenario, settingsOf } from './scenario.ts';
+
+const route: Route = {
+  receiver: 'ops',
+  match: { severity: 'critical' },
+  escalate_after: '15m',
+  escalate_to: 'boss',
+};
+const config = notifyConfigOf(settingsOf(route));
+const disk = { node: 'web', check: 'disk' };
+
+test('a problem says who has got it, or why not', () => {
+  const run = new Scenario(route);
+  const { state } = run.fsm.fsm;
+  const why = (id = 'disk') => {
+    const now = { elapsedMs: run.fsm.elapsedMs, wallMs: run.fsm.timeMs };
+    const problems = listProblems(state, now);
+    const { notified, withheld } = notificationsOf(
+      state,
+      problems,
+      config,
+      now,
+    )(problems.find(({ check }) => check === id)!);
+    return `[${notified}] ${withheld?.text}`;
+  };
+  run.disk('warning');
+  expect(why()).toBe('[] no route matches');
+  run.disk('critical', 1);
+  expect(why()).toBe('[] delay: ops in 2 s, boss in 15 min');
+  run.answer = () => ({ kind: 'retry', reason: 'HTTP 503' });
+  run.seconds(3);
+  expect(why()).toBe('[] not yet delivered to ops');
+  run.answer = () => ({ kind: 'delivered', detail: '' });
+  run.seconds(10);
+  expect(why()).toBe('[ops] delay: boss in 14 min');
+  run.write(acknowledge(disk));
+  expect(why()).toBe('[ops] acknowledged by ann');
+  run.check('new', { status: 'critical' });
+  expect(why('new')).toMatch(/^\[\] start period/);
+  run.write(silenceNodes('web'));
+  expect(why()).toMatch(/^\[ops\] silence/);
+});
+
+test('explain says who would be notified and when, before anything fails', () => {
+  const { fsm, timeMs } = new Scenario(route).fsm;
+  expect(explain(fsm.state, config, disk, timeMs)).toMatchObject({
+    startPeriodMs: 60_000,
+    receivers: [
+      { receiver: 'ops', severity: 'critical', route: 1, afterMs: 3_000, escalation: false },
+      { receiver: 'boss', afterMs: 903_000, escalation: true },
+    ],
+  });
+  expect(explain(fsm.state, config, { node: 'web', check: '' }, timeMs).receivers[0]!.afterMs).toBe(0);
+  expect(() => explain(fsm.state, config, { node: 'web', check: 'x' }, timeMs)).toThrow('No check x on web');
+});

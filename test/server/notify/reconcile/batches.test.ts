@@ -1,0 +1,82 @@
+import { expect, test } from 'vitest';
+import { outageDefaults, surveyOutages } from '../../../../server/notify/suppression/outage-guard.ts';
+import { Scenario } from '../scenario.ts';
+
+function detectOutages(run: Scenario): void {
+  const steps = surveyOutages(run.fsm.fsm.state, outageDefaults, run.fsm.timeMs);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  for (const { scope, total, members } of step.value.begun) {
+    run.write({
+      kind: 'outage.begin',
+      v: 1,
+      scope,
+      total,
+      members: [],
+      failing: members.length,
+      withinMs: 60_000,
+    });
+  }
+}
+
+function fleetOf(names: readonly string[], kind: string) {
+  const run = new Scenario();
+  for (const node of names) run.check('up', {}, node);
+  const fail = (node: string) => {
+    if (kind === 'checks') run.check('up', { status: 'critical' }, node);
+    else run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: {} });
+  };
+  return { run, fail };
+}
+
+const namesOf = (prefix: string, length: number) => Array.from({ length }, (_, n) => `${prefix}-${n}`);
+
+test.each(['nodes', 'checks'])(
+  '200 of 400 %s fail in 20 s: at most six messages, and other failures wait at most 10 s',
+  (kind) => {
+    const [room, others] = [namesOf('room', 200), namesOf('other', 200)];
+    const { run, fail } = fleetOf([...room, ...others], kind);
+    const isKnown = (node: string) =>
+      [...run.fsm.fsm.state.notify].some(
+        ([key, value]) => key.startsWith('incident/') && JSON.stringify(value).includes(`"${node}"`),
+      );
+    // Ten steps per second.
+    for (let step = 0; step < 1_200; step++) {
+      if (step % 30 === 0) fail(others[step / 30]!);
+      if (step >= 505 && step < 705) fail(room[step - 505]!);
+      if (step % 10 === 0) detectOutages(run);
+      run.seconds(0.1);
+      if (step >= 100 && step % 30 === 10)
+        expect(isKnown(others[(step - 100) / 30]!), `step ${step}`).toBe(true);
+    }
+    const messages = run.sent.filter(({ total, alerts }) => total > 1 || room.includes(alerts[0]!.node));
+    expect(messages.length).toBeLessThanOrEqual(6);
+    expect(messages.at(-1)).toMatchObject({ kind: 'outage' });
+    expect(messages.at(-1)!.total).toBeGreaterThanOrEqual(200);
+  },
+);
+
+test('an outage that is detected over a minute is at most six messages, and an unrelated check has its own', () => {
+  const names = namesOf('room', 400);
+  const { run, fail } = fleetOf(names, 'nodes');
+  for (let n = 0; n < 200; n++) {
+    fail(names[n]!);
+    if (n === 50) run.disk('critical');
+    if (n % 3 === 0) detectOutages(run);
+    run.seconds(0.3);
+  }
+  run.seconds(60);
+  expect(run.sent.length - 1, `${run.sent.map(({ total }) => total)}`).toBeLessThanOrEqual(6);
+  expect(run.titles()).toContain('ops [Critical] disk on web');
+});
+
+test('an outage is notified once when its nodes have failed too slowly to be combined', () => {
+  const names = namesOf('room', 5);
+  const { run, fail } = fleetOf(names, 'nodes');
+  for (const node of names) {
+    fail(node);
+    detectOutages(run);
+    run.seconds(10);
+  }
+  expect(run.sent.filter(({ kind }) => kind === 'outage')).toMatchObject([{ total: 5 }]);
+});

@@ -1,0 +1,128 @@
+import { expect, test } from 'vitest';
+import { acknowledge } from '../commands.ts';
+import { Scenario } from '../scenario.ts';
+
+const critical = 'ops [Critical] disk on web';
+const reminder = 'ops [Still critical] disk on web';
+const escalated = 'boss [Critical] disk on web';
+const disk = { node: 'web', check: 'disk' };
+
+test.each(['check', 'incident'])(
+  'the acknowledgement of a warning (by %s) ends when it becomes critical',
+  (by) => {
+    const run = new Scenario({ receiver: 'ops', repeat: '1m', escalate_after: '15s', escalate_to: 'boss' });
+    run.disk('warning', 5);
+    run.write(acknowledge(by === 'check' ? disk : { incident: run.sent[0]!.incident }));
+    run.seconds(120);
+    expect(run.take()).toEqual(['ops firing 1: web (1)', 'ops acknowledged 2: web (1)']);
+    run.disk('critical', 70);
+    expect(run.titles()).toEqual(expect.arrayContaining([critical, reminder, escalated]));
+  },
+);
+
+test('the acknowledgement of an incident does not cover a problem that joins it later', () => {
+  const run = new Scenario({ receiver: 'ops', group: 'datacenter', repeat: '2m' });
+  run.disk('critical', 10);
+  run.set('db', 'critical');
+  run.write(acknowledge({ incident: run.sent[0]!.incident }));
+  run.seconds(200);
+  expect(run.sent.map(({ kind }) => kind)).toEqual(['firing', 'acknowledged', 'firing', 'repeat']);
+});
+
+test('changes that a receiver has not seen are no flapping for it', () => {
+  const run = new Scenario({ receiver: 'ops', match: { severity: 'critical' }, repeat: '1m' });
+  for (const status of ['warning', 'passing', 'warning', 'passing'] as const) run.disk(status, 5);
+  run.disk('critical', 70);
+  expect(run.titles()).toEqual([critical, reminder]);
+});
+
+test('a lasting failure after flapping is notified as critical, and its recovery at once', () => {
+  const run = new Scenario();
+  for (const status of ['critical', 'passing', 'critical', 'passing'] as const) run.disk(status, 5);
+  run.titles();
+  run.disk('critical', 600);
+  run.disk('passing');
+  expect(run.titles()).toEqual([
+    'ops [Flapping, now critical] disk on web',
+    critical,
+    'ops [Recovered after 10 min] disk on web',
+  ]);
+});
+
+test.each([2, 90])(
+  'a check that flaps with recoveries of %i s is repeated and escalates until it is acknowledged',
+  (seconds) => {
+    const run = new Scenario({ receiver: 'ops', repeat: '1m', escalate_after: '1m', escalate_to: 'boss' });
+    const flap = () => {
+      for (let n = 0; n < 8; n++) {
+        run.disk('passing', seconds);
+        run.disk('critical', 45);
+      }
+    };
+    flap();
+    expect(run.titles()).toEqual(expect.arrayContaining([reminder, escalated]));
+    run.write(acknowledge(disk));
+    run.settle();
+    flap();
+    expect(run.sent.map(({ kind }) => kind)).toEqual(['acknowledged', 'acknowledged']);
+  },
+);
+
+test('a critical problem that stays a warning is notified as one, and again when it gets worse', () => {
+  const run = new Scenario({ receiver: 'ops' });
+  for (const status of ['critical', 'warning', 'critical'] as const) run.disk(status, 40);
+  expect(run.titles()).toEqual([critical, 'ops [Warning] disk on web', critical]);
+});
+
+test('a reminder says how old its output may be, and marks a cut', () => {
+  const run = new Scenario({ receiver: 'ops', repeat: '1m' });
+  run.disk('critical', 70, `91 % used ${'x'.repeat(3_000)}`);
+  expect(run.render(run.sent[1]!).text).toMatch(/up to 1 min old\):\n91 % used x+… \(truncated\)$/);
+});
+
+test.each([
+  ['another check of the group fails', (run: Scenario) => run.set('db', 'critical')],
+  ['the warning becomes critical', (run: Scenario) => run.disk('critical')],
+])('PagerDuty gets a new incident after an acknowledgement when %s, and both are resolved', (_, act) => {
+  const run = new Scenario({ receiver: 'ops', group: 'datacenter' });
+  run.traits = { staysAcknowledged: true };
+  run.restart();
+  run.disk('warning', 10);
+  run.write(acknowledge(disk));
+  run.settle();
+  act(run);
+  run.seconds(10);
+  run.disk('passing');
+  run.set('db', 'passing');
+  const ids = (wanted: string) =>
+    new Set(run.sent.filter(({ kind }) => kind === wanted).map(({ incident }) => incident));
+  expect(ids('firing').size).toBe(2);
+  expect(ids('resolved')).toEqual(ids('firing'));
+});
+
+function groupOfTwoNodes(): Scenario {
+  const run = new Scenario({ receiver: 'ops', group: 'datacenter' });
+  run.fsm.alive('db');
+  for (const node of ['web', 'db']) run.fsm.failed(node);
+  run.seconds(10);
+  run.fsm.alive('web');
+  return run;
+}
+
+test('a group is only partly recovered while a host is down, and says what is open', () => {
+  const run = groupOfTwoNodes();
+  run.seconds(70);
+  expect(run.render(run.sent[1]!)).toMatchObject({
+    title: '[Partly recovered] node web',
+    open: { title: '[Failed] node db', severity: 'critical' },
+  });
+});
+
+test('a group with a retired host is not called recovered', () => {
+  const run = groupOfTwoNodes();
+  run.write({ kind: 'node.left', v: 1, node: 'db', life: 1, cause: 'operator' });
+  run.settle();
+  const { title, text } = run.render(run.sent[1]!);
+  expect(title).toMatch(/^\[Ended after/);
+  expect(text).toMatch(/Retired.*node db.*\n.*Recovered.*node web/);
+});

@@ -1,0 +1,67 @@
+/** An agent `web` with the receivers `ops` and `boss`. Everything that a test does not set has its default. */
+import type { OwnCheck } from '../../../proto/schema/catalog.ts';
+import type { JournalRecord } from '../../../proto/schema/journal.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
+import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
+import { CoreHarness } from './core-harness.ts';
+import { webhook } from './receivers.ts';
+
+export type Route = NonNullable<NotifySettings['routes']>[number];
+type Unnumbered<T> = T extends unknown ? Omit<T, 'revision' | 'observedAtMs'> : never;
+
+/** Without routes, there is only `ops`. */
+export function settingsOf(...routes: Route[]): NotifySettings {
+  return routes.length === 0
+    ? { receivers: [webhook('ops')] }
+    : { receivers: ['ops', 'boss'].map(webhook), routes };
+}
+
+export class Scenario extends CoreHarness {
+  readonly #revisions = new Map<string, number>();
+
+  /** The check `disk` is passing. */
+  constructor(...routes: Route[]) {
+    super(settingsOf(...routes));
+    this.disk('passing');
+  }
+
+  /** The core sees it with the next `settle` or `pass`. */
+  record(record: Unnumbered<JournalRecord>, node = 'web'): void {
+    const revision = (this.#revisions.get(node) ?? 0) + 1;
+    this.#revisions.set(node, revision);
+    const records = [{ ...record, revision, observedAtMs: this.fsm.timeMs }];
+    this.write({ kind: 'journal', v: 1, identity: identityOf(node), journalId: node, records });
+  }
+
+  check(id: string, fields: Partial<OwnCheck>, node = 'web'): void {
+    this.record({ kind: 'check.put', check: checkOf(id, fields) }, node);
+  }
+
+  /** Sets the status, then lets the seconds pass. */
+  disk(status: OwnCheck['status'], seconds = 0, output = ''): void {
+    this.check('disk', { status, output });
+    this.seconds(seconds);
+  }
+
+  /** Registers an instance of `shop` as Nomad does, or changes the status of its check. */
+  instance(id: string, status: OwnCheck['status']): void {
+    this.record({ kind: 'service.put', service: serviceOf(id, { name: 'shop' }) });
+    this.check(`check-${id}`, { name: 'alive', serviceId: id, status });
+  }
+
+  seconds(seconds: number): void {
+    this.settle();
+    this.pass(seconds * 1_000);
+  }
+
+  /** Lets time pass in which no leader notifies. */
+  withoutLeader(seconds: number): void {
+    this.fsm.elapsedMs += seconds * 1_000;
+    this.fsm.timeMs += seconds * 1_000;
+  }
+
+  /** What was sent since the last call. */
+  titles(): string[] {
+    return this.sent.splice(0).map((notice) => `${notice.receiver} ${this.render(notice).title}`);
+  }
+}
