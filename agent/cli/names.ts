@@ -1,4 +1,5 @@
 /** Names that people type. A misspelled one is an error with a suggestion, and the name of a service stands for its checks. */
+import { serfHealth } from '../../proto/schema/constants.ts';
 import { suggest } from '../../proto/text/suggest.ts';
 import type { ApiCheck, ApiMember, ApiNode } from '../http/consul/row-schemas.ts';
 import { type Api, parseJson } from './http-api.ts';
@@ -40,6 +41,21 @@ export function namesOf({ CheckID, ServiceID = '', ServiceName = '' }: CheckName
 export function checksNamed<Check extends CheckNames>(checks: readonly Check[], name: string): Check[] {
   const exact = checks.filter(({ CheckID }) => CheckID === name);
   return exact.length > 0 ? exact : checks.filter((check) => namesOf(check).includes(name));
+}
+
+/**
+ * What `NODE`, `NODE/CHECK` or `NODE/SERVICE` names; `CheckID` is '' for the node itself. Check ids may contain slashes, names of nodes do not.
+ * Throws `Exit` for an unknown name.
+ */
+export async function findTargets(api: Api, text: string): Promise<CheckNames[]> {
+  const [, Node = '', name] = /^([^/]*)(?:\/(.*))?$/s.exec(text)!;
+  await requireNode(api, Node);
+  if (name === undefined || name === serfHealth) return [{ Node, CheckID: '' }];
+  const checks = (await catalogChecks(api)).filter((check) => check.Node === Node);
+  if (checks.length === 0) return [{ Node, CheckID: name }];
+  const named = checksNamed(checks, name);
+  if (named.length === 0) throw unknownName('check or service', name, checks.flatMap(namesOf));
+  return named;
 }
 
 /** Undefined if the agent cannot answer, or may not: a suggestion is not worth another error. */

@@ -11,8 +11,9 @@ import { Exit, exitFailed, exitUsage, type Io, OutputClosedError } from './termi
 const commands: Readonly<Record<string, readonly [summary: string, load: () => Promise<CommandModule>]>> = {
   agent: ['Run an agent.', () => import('./commands/agent.ts')],
   members: ['List the members of the cluster.', () => import('./commands/members.ts')],
+  problems: ['List what is wrong, and who was notified.', () => import('./commands/problems.ts')],
   checks: ['List checks and their status.', () => import('./commands/checks.ts')],
-  top: ['Show checks, members and events live.', () => import('./commands/top.ts')],
+  top: ['Show problems, checks, members and events live.', () => import('./commands/top.ts')],
   events: ['List or follow the events of the event log.', () => import('./commands/events.ts')],
   history: ['Show the uptime of a node or check.', () => import('./commands/history.ts')],
   why: ['Show why a node was declared failed.', () => import('./commands/why.ts')],

@@ -38,22 +38,27 @@ const schemas = () => import('./root-schemas.ts');
 export const rootRoutes = defineRoutes(schemas, {
   'GET /': { access: 'anyone', handler: () => text(200, 'Consul Agent') },
   'GET /ui': { access: 'anyone', handler: () => page('index.html') },
-  // The page reads the rest of the address itself.
-  'GET /ui/{any}': { access: 'anyone', handler: () => page('index.html') },
-  'GET /ui/assets/{file}': { access: 'anyone', anyHost: true, handler: asset },
+  'GET /ui/{any}': { access: 'anyone', handler: pageOrAsset },
+  'GET /ui/assets/{file}': { access: 'anyone', anyHost: true, handler: ({ param }) => asset(param) },
 });
+
+/** The page reads the rest of the address itself. It names its files relative to that address, so that a proxy may serve it below any path. */
+function pageOrAsset({ path }: ApiRequest): Promise<ApiResponse> {
+  const file = /\/ui\/assets\/([^/]+)$/.exec(path)?.[1];
+  return file === undefined ? page('index.html') : asset(file);
+}
 
 export async function page(file: 'index.html' | 'status.html'): Promise<ApiResponse> {
   const html = await read(file);
   return html === null
     ? text(404, 'This installation has no web page: run `npm run build`.')
-    : text(200, html, pageHeaders);
+    : text(200, html.replaceAll('"./assets/', '"./ui/assets/'), pageHeaders);
 }
 
 /** The names contain a hash of the content. */
-async function asset({ param }: ApiRequest): Promise<ApiResponse> {
-  const type = /^[\w-]{1,100}\.([a-z]+)$/.exec(param)?.[1] ?? '';
-  const content = contentTypes[type] === undefined ? null : await read(`assets/${param}`);
+async function asset(file: string): Promise<ApiResponse> {
+  const type = /^[\w-]{1,100}\.([a-z]+)$/.exec(file)?.[1] ?? '';
+  const content = contentTypes[type] === undefined ? null : await read(`assets/${file}`);
   if (content === null) return text(404, 'no such file');
   const headers = {
     'Cache-Control': 'public, max-age=31536000, immutable',

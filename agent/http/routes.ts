@@ -23,6 +23,7 @@ import { eventRoutes } from './events/event-routes.ts';
 import { historyRoutes } from './events/history.ts';
 import { localEventRoutes } from './events/local-events.ts';
 import { ackRoutes } from './notify/acknowledge.ts';
+import { problemRoutes } from './notify/problems.ts';
 import { silenceRoutes } from './notify/silences.ts';
 import { notifyRoutes } from './notify/status.ts';
 import { rootRoutes } from './root.ts';
@@ -55,6 +56,7 @@ export const allRoutes = {
   ...eventRoutes,
   ...cursorRoutes,
   ...historyRoutes,
+  ...problemRoutes,
   ...notifyRoutes,
   ...localEventRoutes,
   ...userEventRoutes,

@@ -1,6 +1,7 @@
 /** The web page at `/ui` of every agent. */
 import { render } from 'preact';
 import { hasData, isStale, startLive } from './data/live.ts';
+import { startProblems } from './data/problems.ts';
 import { startSilences } from './data/silences.ts';
 import { startStatus, status } from './data/status.ts';
 import { CheckPage } from './pages/check.tsx';
@@ -91,4 +92,5 @@ startStatus();
 startSilences();
 startTitle();
 void startLive();
+void startProblems();
 render(<Page />, document.getElementById('page')!);

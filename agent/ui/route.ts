@@ -1,7 +1,8 @@
 /** The address of the page. Each view has one that can be shared, with its search and filters. */
 import { computed, signal } from '@preact/signals';
+import { root } from './data/root.ts';
 
-const base = '/ui';
+const base = `${root}/ui`;
 const url = signal(new URL(location.href));
 
 /** Decoded parts of the path after `/ui`. */

@@ -5,36 +5,50 @@ tests:
   - name: a failed node is an alert at once, and ends when it is back
     interval: 15s
     input_series:
-      - { series: 'rollcall_node_up{node="web-1", instance="s1"}', values: "1 0 0 1" }
+      - {
+          series: 'rollcall_problem{kind="node", status="failed", node="web-1", instance="s1"}',
+          values: "_ 1 1 stale",
+        }
       - { series: 'rollcall_raft_is_leader{instance="s1"}', values: "1x4" }
     alert_rule_test:
       - eval_time: 15s
         alertname: RollcallNodeFailed
         exp_alerts:
-          - exp_labels: { severity: critical, node: web-1, instance: s1 }
+          - exp_labels: { severity: critical, kind: node, status: failed, node: web-1, instance: s1 }
             exp_annotations:
               summary: Node web-1 has failed
               description: "`rollcall why web-1` shows the evidence."
       - { eval_time: 45s, alertname: RollcallNodeFailed, exp_alerts: [] }
       - { eval_time: 45s, alertname: RollcallNoLeader, exp_alerts: [] }
-  - name: a critical check is an alert after a minute, maintenance and serfHealth are none
+  - name: a critical check is an alert after a minute, missing nodes and services have their own
     interval: 15s
     input_series:
-      - series: 'rollcall_check_failing{node="a", check="http", service="web", status="critical"}'
+      - series: 'rollcall_problem{kind="check", node="a", check="http", service="web", status="critical"}'
         values: "1x10"
-      - series: 'rollcall_check_failing{node="c", check="serfHealth", service="", status="critical"}'
+      - series: 'rollcall_problem{kind="node", node="c", status="missing"}'
         values: "1x10"
-      - series: 'rollcall_check_failing{node="b", check="_node_maintenance", service="", status="maintenance"}'
+      - series: 'rollcall_problem{kind="service", service="web", status="critical"}'
         values: "1x10"
     alert_rule_test:
       - { eval_time: 45s, alertname: RollcallCheckCritical, exp_alerts: [] }
       - eval_time: 1m15s
         alertname: RollcallCheckCritical
         exp_alerts:
-          - exp_labels: { severity: critical, node: a, check: http, service: web, status: critical }
+          - exp_labels:
+              { severity: critical, kind: check, node: a, check: http, service: web, status: critical }
             exp_annotations:
               summary: http on a is critical
               description: "`rollcall checks http` shows its output."
+      - eval_time: 15s
+        alertname: RollcallNodeMissing
+        exp_alerts:
+          - exp_labels: { severity: critical, kind: node, node: c, status: missing }
+            exp_annotations: { summary: Node c was shut down and has not returned }
+      - eval_time: 1m15s
+        alertname: RollcallServiceCritical
+        exp_alerts:
+          - exp_labels: { severity: critical, kind: service, service: web, status: critical }
+            exp_annotations: { summary: Service web has too few healthy instances }
   - name: no leader, and also no server that answers, is an alert
     interval: 15s
     input_series:

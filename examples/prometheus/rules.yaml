@@ -4,21 +4,31 @@ groups:
   - name: rollcall-failures
     rules:
       - alert: RollcallNodeFailed
-        expr: rollcall_node_up == 0
+        expr: rollcall_problem{kind="node", status="failed"} == 1
         labels: { severity: critical }
         annotations:
           summary: "Node {{ $labels.node }} has failed"
           description: "`rollcall why {{ $labels.node }}` shows the evidence."
+      - alert: RollcallNodeMissing
+        expr: rollcall_problem{kind="node", status="missing"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.node }} was shut down and has not returned"
+      - alert: RollcallServiceCritical
+        expr: rollcall_problem{kind="service"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Service {{ $labels.service }} has too few healthy instances"
       - alert: RollcallCheckCritical
-        # serfHealth is critical for a failed node, which has the alert above.
-        expr: rollcall_check_failing{status=~"critical|stale", check!="serfHealth"} == 1
+        expr: rollcall_problem{kind="check", status=~"critical|stale"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.check }} on {{ $labels.node }} is {{ $labels.status }}"
           description: "`rollcall checks {{ $labels.check }}` shows its output."
       - alert: RollcallCheckWarning
-        expr: rollcall_check_failing{status="warning"} == 1
+        expr: rollcall_problem{kind="check", status="warning"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:

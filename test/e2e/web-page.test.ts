@@ -1,11 +1,14 @@
 /** The web page in a real browser. Screenshots are written to `screenshots/` beside the reports of CI, or in `.rollcall/`. */
 
-import { writeFile } from 'node:fs/promises';
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import axe, { type AxeResults } from 'axe-core';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
 
@@ -38,13 +41,19 @@ describeWithPeers('the web page', ['chromium'], () => {
     await writeFile(file, config);
     web = await fleet.start('web', ['--join', server.gossip, '--config', file]);
     await fleet.until('the agent responds', () => web.get('/v1/agent/self'));
-    const Checks = [{ CheckID: 'shop-http', Name: 'shop answers', TTL: '1h' }];
+    const Checks = [{ CheckID: 'shop-http', Name: 'shop answers', TTL: '1h', Status: 'passing' }];
     await web.fetch('PUT', '/v1/agent/service/register', { Name: 'shop', Tags: ['http'], Checks });
     browser = await chromium.launch({
       executablePath: findProgram('chromium')!,
       timeout,
       // Containers often run as root and have little shared memory.
-      args: ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu'],
+      args: [
+        '--no-sandbox',
+        '--disable-dev-shm-usage',
+        '--disable-gpu',
+        '--host-resolver-rules=MAP mon.test 127.0.0.1',
+        '--no-proxy-server',
+      ],
     });
     page = await browser.newPage();
     page.setDefaultTimeout(timeout);
@@ -105,19 +114,20 @@ describeWithPeers('the web page', ['chromium'], () => {
   }
 
   test('shows failures first, as they happen', async () => {
-    await open('/ui', '1 problem');
-    expect(await page.title()).toMatch(/^\(1\)/);
+    // The check, and its service without a healthy instance.
+    await open('/ui', '2 problems');
+    expect(await page.title()).toMatch(/^\(2\)/);
     // The output is text, not markup.
     await page.getByText(markup).first().waitFor();
     await setCheck('passing', '200 OK');
     await waitForHeading('Everything is passing');
     await setCheck('critical', '503 Service Unavailable');
-    await waitForHeading('1 problem');
+    await waitForHeading('2 problems');
     expect(errors).toEqual([]);
   });
 
   test.each([
-    ['overview', '/ui', '1 problem', 'shop answers'],
+    ['overview', '/ui', '2 problems', 'shop answers'],
     ['check', '/ui/nodes/web/checks/shop-http', 'shop answers', 'Passing by day'],
     ['node', '/ui/nodes/web', 'web', 'Alive by day'],
     ['service', '/ui/services/shop', 'shop', 'Available by day'],
@@ -173,6 +183,75 @@ describeWithPeers('the web page', ['chromium'], () => {
     expect(errors).toEqual([]);
   });
 
+  test('acknowledges a problem', async () => {
+    await open('/ui/nodes/web/checks/shop-http', 'shop answers');
+    await page.getByRole('button', { name: 'Acknowledge …' }).press('Enter');
+    await page.getByLabel('Your name').fill('Ada');
+    await page.keyboard.press('Enter');
+    await page.getByText('acknowledged by Ada').waitFor();
+  });
+
+  test('does not say that everything is passing when the problems cannot be read', async () => {
+    await setCheck('passing', '200 OK');
+    await open('/ui', 'Everything is passing');
+    await page.route('**/v1/problems', (route) => route.fulfill({ status: 500 }));
+    onTestFinished(() => page.unrouteAll());
+    await waitForHeading('The current state is unknown');
+    expect(await page.title()).toMatch(/^\(!\)/);
+  });
+
+  test('the links of a notification work below the path of a proxy, with a host name and without TLS', async () => {
+    const outside: string[] = [];
+    const proxy = createServer((incoming, response) => {
+      const { url = '', method, headers } = incoming;
+      if (!url.startsWith('/rollcall/') && url !== '/favicon.ico') outside.push(url);
+      const forwarded = request(agent.url + url.replace(/^\/rollcall/, ''), { method, headers }, (answer) =>
+        answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
+      );
+      incoming.pipe(forwarded).on('error', () => response.destroy());
+    });
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => proxy.close().closeAllConnections());
+    const pageUrl = `http://mon.test:${(proxy.address() as AddressInfo).port}/rollcall/`;
+    const file = join(fleet.folder, 'proxied.yaml');
+    const message = join(fleet.folder, 'message.json');
+    await writeFile(
+      file,
+      `checks: [{id: "disk:/var", name: Disk, ttl: 1h, status: critical, start_period: 0s, affects_discovery: false}]
+status_page: {title: Example status}
+notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee, "${message}"]}]}`,
+    );
+    const agent = await fleet.start('proxied', ['--dev', '--config', file]);
+    const links: { URL: string; AckURL: string } = await fleet.until('the failure is notified', () =>
+      readFile(message, 'utf8')
+        .then(JSON.parse)
+        .catch(() => undefined),
+    );
+    await page.goto(links.AckURL);
+    await page.getByLabel('Your name').fill('Bob');
+    await page.getByRole('button').click();
+    await page.getByText('is acknowledged by Bob').waitFor();
+    await page.goto(links.URL);
+    await waitForHeading('Disk');
+    await page.getByRole('link', { name: 'Overview' }).click();
+    await page.getByText(/Notified ops.*acknowledged by Bob/).waitFor();
+    expect(page.url()).toBe(`${pageUrl}ui`);
+    await page.goto(`${pageUrl}status`);
+    await waitForHeading('Example status');
+    expect(outside).toEqual([]);
+    await agent.process.kill();
+  });
+
+  test('keeps the problems and instances of a host that was shut down', async () => {
+    web.process.signal('SIGTERM');
+    await fleet.until('the agent has stopped', async () => !web.process.running);
+    await page.goto(`${server.url}/ui`);
+    await page.getByText('The agent was shut down. Last output: 503').waitFor();
+    await page.getByText('1 of 2 nodes alive').waitFor();
+    await page.getByRole('link', { name: /shop 0 of 1/ }).waitFor();
+    await photograph('shut-down');
+  });
+
   test('asks for a token if access control hides the catalog', async () => {
     const secret = '11111111-2222-3333-4444-555555555555';
     const file = join(fleet.folder, 'acl.yaml');
@@ -191,7 +270,7 @@ describeWithPeers('the web page', ['chromium'], () => {
   });
 
   test('says that nothing is recorded when the servers are gone, and then that its agent is gone', async () => {
-    await open('/ui', '1 problem');
+    await open('/ui', '2 problems');
     await server.process.kill();
     await page.getByText('The only server is gone: nothing is recorded').waitFor();
     await photograph('no-servers');

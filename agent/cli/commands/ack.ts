@@ -1,10 +1,11 @@
 /** `rollcall ack INCIDENT|NODE[/CHECK]`: acknowledges a failure, so that it is not notified again. */
 
 import { Command } from 'commander';
+import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
 import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { type Api, parseJson } from '../http-api.ts';
-import { catalogChecks, checksNamed, namesOf, requireNode, unknownName } from '../names.ts';
-import { type Io, stripControlChars } from '../terminal.ts';
+import { type CheckNames, findTargets } from '../names.ts';
+import { Exit, type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {
   readonly by?: string;
@@ -15,7 +16,7 @@ const incidentForm = /^[0-9a-f]{8}-\d+(-|$)/;
 
 export function command(io: Io): Command {
   return withAgent(new Command())
-    .argument('<failure>', 'incident as in a notification, NODE, NODE/CHECK or NODE/SERVICE')
+    .argument('<failure>', 'id of an incident or problem, NODE, NODE/CHECK or NODE/SERVICE')
     .option('--by <name>', 'who takes care of it (default: your user name)')
     .action(async (failure: string, options: Options) => {
       const by = options.by ?? userName(io);
@@ -31,16 +32,27 @@ export function command(io: Io): Command {
     });
 }
 
-/** Check ids may contain slashes, names of nodes do not. */
 async function targetsOf(api: Api, failure: string): Promise<Array<Record<string, string>>> {
   if (incidentForm.test(failure)) return [{ Incident: failure }];
-  const [, Node = '', name] = /^([^/]*)(?:\/(.*))?$/s.exec(failure)!;
-  await requireNode(api, Node);
-  if (name === undefined) return [{ Node }];
-  const checks = (await catalogChecks(api)).filter((check) => check.Node === Node);
-  if (checks.length === 0) return [{ Node, Check: name }];
-  const named = checksNamed(checks, name);
-  if (named.length === 0) throw unknownName('check or service', name, checks.flatMap(namesOf));
+  // The catalog may no longer have the node or check of an open problem.
+  const problem = (await openProblems(api)).find(
+    ({ ID, Node, CheckID }) => failure === ID || failure === (CheckID === '' ? Node : `${Node}/${CheckID}`),
+  );
+  if (problem?.ID === failure) return [{ Incident: failure }];
+  const named: CheckNames[] = problem === undefined ? await findTargets(api, failure) : [problem];
   const failing = named.filter(({ Status }) => Status !== 'passing');
-  return (failing.length > 0 ? failing : named).map(({ CheckID }) => ({ Node, Check: CheckID }));
+  return (failing.length > 0 ? failing : named).map(({ Node, CheckID }) => ({
+    Node,
+    ...(CheckID !== '' && { Check: CheckID }),
+  }));
+}
+
+/** Empty if the token may acknowledge, but not read. */
+async function openProblems(api: Api): Promise<ReadonlyArray<Pick<ApiProblem, 'ID' | 'Node' | 'CheckID'>>> {
+  try {
+    return (await api.json('/v1/problems')).Problems;
+  } catch (error) {
+    if (error instanceof Exit) return [];
+    throw error;
+  }
 }

@@ -8,6 +8,7 @@ import { timeOrAge } from '../output/age.ts';
 import { firstLine, formatTable } from '../output/table.ts';
 import { type Io, isTerminal, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
+import { explainCommand } from './notify-explain.ts';
 import { testCommand } from './notify-test.ts';
 
 interface FailedOptions extends SharedOptions {
@@ -29,6 +30,7 @@ export function command(io: Io): Command {
       .option('--retry', 'send them again')
       .action((options: FailedOptions) => failed(options, io)),
   );
+  notify.addCommand(explainCommand(io));
   notify.addCommand(testCommand(io));
   return notify;
 }

@@ -1,4 +1,4 @@
-/** `rollcall top`: a live full-screen view of checks, members and events. */
+/** `rollcall top`: a live full-screen view of problems, checks, members and events. */
 import { Command, Option } from 'commander';
 import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
 import { withoutProgress } from '../output/progress.ts';
@@ -7,7 +7,7 @@ import { ClusterData } from '../top/cluster-data.ts';
 
 const keys = `
 Keys:
-  1 2 3, Tab    checks, members, events
+  1 2 3 4, Tab  problems, checks, members, events
   Up Down, k j  select a row; also PageUp, PageDown, Home, End
   Enter         show the details of the row
   /             filter the rows
@@ -22,7 +22,7 @@ export function command(io: Io): Command {
     .addHelpText('after', keys)
     .action(async (options: AgentOptions & { readonly interval: number }) => {
       if (!isTerminal(io.display) || !process.stdin.isTTY || io.env.TERM === 'dumb') {
-        throw new Exit(exitUsage, 'top needs a terminal: use `ssh -t`, or `rollcall checks --watch`');
+        throw new Exit(exitUsage, 'top needs a terminal: use `ssh -t`, or `rollcall problems --watch`');
       }
       // A wrong address or token is an ordinary error. Later errors are shown on the screen.
       await apiOf(options, io).get('/v1/agent/members');

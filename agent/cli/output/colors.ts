@@ -12,6 +12,7 @@ const styles: Readonly<Record<string, Parameters<typeof styleText>[0]>> = {
   maintenance: 'cyan',
   critical: ['red', 'bold'],
   failed: ['red', 'bold'],
+  missing: ['red', 'bold'],
   left: 'gray',
   skipped: 'gray',
 };

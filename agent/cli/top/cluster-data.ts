@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ApiMember } from '../../http/consul/row-schemas.ts';
+import type { ApiProblemList } from '../../http/notify/problems-schemas.ts';
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 import { type ApiCheck, byWorst } from '../commands/checks.ts';
 import { makeClient, withExitErrors } from '../events/event-client.ts';
@@ -23,6 +24,7 @@ const responseMsMax = 4_000;
 
 export class ClusterData {
   readonly status = emptySource<ClusterStatus>();
+  readonly problems = emptySource<ApiProblemList>();
   /** Worst first. */
   readonly checks = emptySource<readonly ApiCheck[]>();
   readonly members = emptySource<readonly ApiMember[]>();
@@ -52,6 +54,7 @@ export class ClusterData {
     };
     await Promise.all([
       repeat(this.status, () => api.json('/v1/status/cluster')),
+      repeat(this.problems, () => api.json('/v1/problems')),
       repeat(this.checks, async () =>
         (await api.json('/v1/health/state/any', { stale: '' })).toSorted(byWorst),
       ),

@@ -2,6 +2,7 @@
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 import { statusOf } from '../commands/checks.ts';
 import { stateOf } from '../commands/members.ts';
+import { summaryOf } from '../commands/problems.ts';
 import { clockTime, staleSince } from '../output/age.ts';
 import { paint, paintStatus } from '../output/colors.ts';
 import { cutEnd, padded, wrap } from '../output/width.ts';
@@ -25,17 +26,17 @@ function noLeader({ Servers }: ClusterStatus): string {
   return `STALE: ${Servers.length === 0 ? 'no server is known' : reason}: nothing is recorded`;
 }
 
-export function titleLines(
-  { status, checks, members }: ClusterData,
-  display: Display,
-  nowMs: number,
-): string[] {
+export function titleLines(data: ClusterData, display: Display, nowMs: number): string[] {
+  const { status, problems, checks, members } = data;
+  const isCurrent = status.value?.Leader !== '' && data.problemOf(problems, nowMs) === '';
+  const summary = isCurrent && problems.value !== null ? summaryOf(problems.value) : 'unknown';
   const { Agent = '?', Datacenter = '?', Leader = '?' } = status.value ?? {};
   const time = ` ${clockTime(new Date(nowMs).toISOString(), nowMs)}`;
   const width = display.columns - time.length;
   const title = stripControlChars(`Agent    ${Agent} in ${Datacenter}, leader: ${Leader || 'none'}`);
   return [
     padded(cutEnd(title, width), width) + time,
+    cutEnd(`Status   ${summary}`, display.columns),
     countLine('Checks   ', checks.value?.map(statusOf), display),
     countLine('Members  ', members.value?.map(stateOf).sort(), display),
   ];

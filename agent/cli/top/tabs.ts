@@ -1,7 +1,9 @@
-/** The three lists of `rollcall top`. */
+/** The lists of `rollcall top`. */
 import { formatAddress } from '../../../proto/text/address.ts';
+import { notifiedText, outputOf } from '../../http/notify/problem-text.ts';
 import { statusOf, textOf } from '../commands/checks.ts';
 import { stateOf, typeOf } from '../commands/members.ts';
+import { expectedLast } from '../commands/problems.ts';
 import { ago } from '../output/age.ts';
 import { formatEvidence } from '../output/format-evidence.ts';
 import { firstLine } from '../output/table.ts';
@@ -15,14 +17,34 @@ export interface Row {
 }
 
 export interface Tab {
-  readonly name: 'checks' | 'members' | 'events';
+  readonly name: 'problems' | 'checks' | 'members' | 'events';
   readonly header: readonly string[];
+  /** Columns that a narrow terminal leaves out. */
+  readonly optional?: readonly string[];
   rows(data: ClusterData, nowMs: number): Row[];
 }
 
 export const tabs: readonly Tab[] = [
   {
+    name: 'problems',
+    header: ['Status', 'Node', 'Service', 'Check', 'Since', 'Output'],
+    rows: ({ problems }, nowMs) =>
+      expectedLast(problems.value?.Problems ?? []).map((problem) => ({
+        key: problem.ID,
+        cells: [
+          problem.Expected ? `(${problem.Status})` : problem.Status,
+          problem.Node,
+          problem.ServiceName,
+          problem.CheckName || problem.CheckID,
+          ago(problem.Since, nowMs),
+          firstLine(outputOf(problem)),
+        ],
+        details: () => `${notifiedText(problem)}\n\n${outputOf(problem)}`,
+      })),
+  },
+  {
     name: 'checks',
+    optional: ['Service'],
     header: ['Status', 'Node', 'Service', 'Check', 'Since', 'Output'],
     rows: ({ checks }, nowMs) =>
       (checks.value ?? []).map((check) => ({
@@ -62,6 +84,7 @@ export const tabs: readonly Tab[] = [
   },
   {
     name: 'events',
+    optional: ['Service', 'Output'],
     header: ['Time', 'Kind', 'Node', 'Service', 'Check', 'Status', 'Output'],
     rows: ({ events }, nowMs) =>
       (events.value ?? []).map(({ Offset, Time, Kind, Node, Service, Check, To, Output, Evidence }) => ({

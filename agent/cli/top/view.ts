@@ -30,7 +30,7 @@ export class TopView {
     if (key === 'CTRL_C' || (key === 'q' && this.#mode !== 'filter')) return false;
     if (this.#mode === 'filter') this.#editFilter(key);
     else if (key === 'TAB') this.#openTab((tabs.indexOf(this.#tab) + 1) % tabs.length);
-    else if (/^[123]$/.test(key)) this.#openTab(Number(key) - 1);
+    else if (/^[1-4]$/.test(key)) this.#openTab(Number(key) - 1);
     else if (key === '/') this.#mode = 'filter';
     else if (key === 'ESCAPE' && this.#mode === 'list') this.#filter = '';
     else if (key === 'ENTER' || key === 'ESCAPE') this.#toggleDetails();
@@ -55,7 +55,10 @@ export class TopView {
     this.#rows = this.#tab
       .rows(this.#data, nowMs)
       .filter(({ cells }) => cells.some((cell) => cell.toLowerCase().includes(filter)));
-    const body = this.#mode === 'details' ? this.#details(display.columns, height) : this.#list(content);
+    const body =
+      this.#mode === 'details'
+        ? this.#details(display.columns, height)
+        : this.#list(content, warnings.length > 0);
     const filled = Array.from({ length: height }, (_, index) => body[index] ?? '');
     return [...heading, ...filled, cutEnd(this.#footer(), display.columns)]
       .slice(0, display.rows)
@@ -108,14 +111,14 @@ export class TopView {
       .join(' ');
   }
 
-  #list(display: Display): string[] {
-    if (this.#rows.length === 0) return wrap(this.#emptyText(), display.columns);
+  #list(display: Display, isStale: boolean): string[] {
+    if (this.#rows.length === 0) return wrap(this.#emptyText(isStale), display.columns);
     const at = this.#index % this.#pageRows;
     const first = this.#index - at;
     const page = this.#rows.slice(first, first + this.#pageRows).map(({ cells }) => cells);
     const options = {
       display: { ...display, columns: display.columns - 2 },
-      optional: this.#tab.name === 'events' ? ['Service', 'Output'] : ['Service'],
+      optional: this.#tab.optional ?? [],
     };
     const [header, ...lines] = formatTable(this.#tab.header, page, options).trimEnd().split('\n');
     return [
@@ -124,10 +127,11 @@ export class TopView {
     ];
   }
 
-  #emptyText(): string {
+  #emptyText(isStale: boolean): string {
     const { name } = this.#tab;
     if (this.#data[name].value === null) return `Waiting for the ${name} …`;
     if (this.#data.members.value?.length === 0) return nodesHidden;
+    if (isStale && this.#filter === '') return `The current ${name} are unknown.`;
     return this.#filter === '' ? `There are no ${name}.` : `No ${name} match the filter.`;
   }
 

@@ -1,22 +1,22 @@
 /** Metrics of the whole cluster. Only the leader has them, so that a sum over all agents is correct. */
 import { isExpected } from '../../../proto/errors.ts';
 import type { ReceiverStatus, Rpc } from '../../../proto/rpc.ts';
-import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { checkStatuses } from '../../../proto/schema/constants.ts';
 import type { NodeState } from '../../../proto/schema/status.ts';
 import type { HttpContext } from '../context.ts';
+import { isExpectedProblem } from '../notify/problems.ts';
 import { countByState, counter, gauge, type Metric } from './metric.ts';
 
 const nodeStates: readonly NodeState[] = ['alive', 'failed', 'left'];
-/** More failing checks than this are only counted. */
-const failingChecksMax = 1_000;
+/** More problems than this are only counted. */
+const problemsMax = 1_000;
 
 export async function clusterMetrics({
   rpc,
   raftStatus,
 }: Pick<HttpContext, 'rpc' | 'raftStatus'>): Promise<Metric[]> {
   if (raftStatus()?.state !== 'Leader') return [];
-  const parts = [eventMetrics, serverMetrics, catalogMetrics, notificationMetrics];
+  const parts = [eventMetrics, serverMetrics, catalogMetrics, problemMetrics, notificationMetrics];
   return (await Promise.all(parts.map((part) => part(rpc).catch(none)))).flat();
 }
 
@@ -59,7 +59,6 @@ async function serverMetrics(rpc: Rpc): Promise<Metric[]> {
 async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
   const { rows } = await rpc.call('catalog.query', { query: { of: 'all' }, mode: 'stale', maxStaleMs: null });
   const { nodes, checks } = rows;
-  const failing = checks.filter(({ status }) => status !== 'passing');
   return [
     gauge(
       'rollcall_node_up',
@@ -86,21 +85,36 @@ async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
         checks.map(({ status }) => status),
       ),
     ),
+  ];
+}
+
+async function problemMetrics(rpc: Rpc): Promise<Metric[]> {
+  const { problems, nodes } = await rpc.call('problems.list', {});
+  const open = problems.filter((problem) => !isExpectedProblem(problem));
+  return [
     gauge(
-      'rollcall_check_failing',
-      `Checks of the catalog that are not passing, at most ${failingChecksMax}; the value is always 1.`,
-      failing.slice(0, failingChecksMax).map(({ node, id, serviceName, status }) => ({
-        labels: { node, check: id, service: serviceName, status: statusLabel(id, status) },
+      'rollcall_nodes_expected',
+      'Nodes that are alive, have failed, or were shut down and not retired.',
+      nodes.expected,
+    ),
+    gauge(
+      'rollcall_problems',
+      'Problems that are not silenced, in maintenance or in their start period.',
+      countByState(
+        'severity',
+        ['critical', 'warning'],
+        open.map(({ severity }) => severity),
+      ),
+    ),
+    gauge(
+      'rollcall_problem',
+      `Each of these problems, at most ${problemsMax}, critical ones first; the value is always 1.`,
+      open.slice(0, problemsMax).map(({ kind, node, check, serviceName, status }) => ({
+        labels: { kind, node, check, service: serviceName, status },
         value: 1,
       })),
     ),
   ];
-}
-
-/** API clients may register any text as a status. */
-function statusLabel(checkId: string, status: string): string {
-  if (isMaintenanceId(checkId)) return 'maintenance';
-  return (checkStatuses as readonly string[]).includes(status) ? status : 'other';
 }
 
 async function notificationMetrics(rpc: Rpc): Promise<Metric[]> {

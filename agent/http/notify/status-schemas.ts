@@ -39,7 +39,33 @@ export type NotifyStatus = JsonOf<typeof notifyStatus>;
 const retried = z.object({ Count: count });
 export type Retried = JsonOf<typeof retried>;
 
+const explanation = z.object({
+  Node: text,
+  Check: text,
+  Configured: z.boolean(),
+  Suppressed: text.describe("What would hold back a notification now, or ''."),
+  StartPeriodMs: count,
+  Receivers: z.array(
+    z.object({
+      Severity: z.enum(['critical', 'warning']),
+      Receiver: text,
+      Route: count.describe('Index in notify.routes, from 0.'),
+      AfterMs: count,
+      Escalation: z.boolean().describe('Only if nobody has acknowledged it.'),
+      RepeatMs: count.nullable(),
+      Group: z.array(text).nullable(),
+      Active: z.boolean().describe('False outside the hours of the route.'),
+    }),
+  ),
+});
+export type Explanation = JsonOf<typeof explanation>;
+
 export const operations = {
+  'GET /v1/notify/explain': {
+    summary: 'Who would be notified if a node or check failed, and when.',
+    query: { node: 'Name of the node.', check: 'Id of the check; without it, the node itself.' },
+    answer: explanation,
+  },
   'GET /v1/notify/status': {
     summary: 'The receivers of notifications, and what they were told last.',
     answer: notifyStatus,

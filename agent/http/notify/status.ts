@@ -1,9 +1,12 @@
 /** `/v1/notify`: the state of the receivers, and the newest notifications. */
+
+import { ExpectedError } from '../../../proto/errors.ts';
 import type { NotificationResult, ReceiverStatus } from '../../../proto/rpc.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
-import { json } from '../response.ts';
-import { defineRoutes } from '../route.ts';
-import type { ApiNotification, ApiReceiver } from './status-schemas.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, json } from '../response.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { ApiNotification, ApiReceiver, Explanation } from './status-schemas.ts';
 
 const schemas = () => import('./status-schemas.ts');
 
@@ -25,11 +28,37 @@ export const notifyRoutes = defineRoutes(schemas, {
     access: 'operator:read',
     handler: async (_request, { rpc }) => json((await rpc.call('notify.failed', {})).failed.map(resultJson)),
   },
+  'GET /v1/notify/explain': { access: 'operator:read', handler: explain },
   'PUT /v1/notify/retry': {
     access: 'operator:write',
     handler: async (_request, { rpc }) => json({ Count: (await rpc.call('notify.retry', {})).count }),
   },
 });
+
+async function explain(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<Explanation>> {
+  const node = request.get('node');
+  const check = request.get('check');
+  if (node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node: add ?node=NAME');
+  const found = await rpc.call('notify.explain', { node, check });
+  return json({
+    Node: node,
+    Check: check,
+    Configured: found.configured,
+    Suppressed: found.suppressed,
+    StartPeriodMs: found.startPeriodMs,
+    Receivers: found.receivers.map((each) => ({
+      Severity: each.severity,
+      Receiver: each.receiver,
+      // As in the messages of `rollcall validate`.
+      Route: each.route - 1,
+      AfterMs: each.afterMs,
+      Escalation: each.escalation,
+      RepeatMs: each.repeatMs,
+      Group: each.group,
+      Active: each.activeNow,
+    })),
+  });
+}
 
 function receiverJson(receiver: ReceiverStatus): ApiReceiver {
   return {

@@ -1,5 +1,6 @@
 /** The public status page (`status_page`). It needs no token: the configuration selects what is published, and the request selects nothing. */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import type { ProblemList } from '../../../proto/schema/rpc/problems.ts';
 import type { Availability, StatusPage } from '../../../proto/schema/status-page.ts';
 import type { StatusPageConfig } from '../../config/agent-config.ts';
 import { ResponseCache } from '../consul/response-cache.ts';
@@ -90,10 +91,21 @@ async function readPage(config: StatusPageConfig, context: RouteContext): Promis
 /** By the name of the service. Null without a leader: the catalog would show failed services as passing. */
 async function readServices({ groups }: StatusPageConfig, { rpc, clock }: RouteContext) {
   if ((await rpc.call('status', {}, { timeoutMs })).leaderName === '') return null;
+  const list = await rpc.call('problems.list', {}, { timeoutMs });
   const found = new Map<string, Availability>();
   // One after the other, so that the server does other work in between.
   for (const { service } of groups.flatMap(({ services }) => services)) {
-    found.set(service, await readAvailability(rpc, service, Math.max(0, clock.wallMs() - historyMs)));
+    const history = await readAvailability(rpc, service, Math.max(0, clock.wallMs() - historyMs));
+    found.set(service, { ...history, Status: currentStatus(service, list, history.Status) });
   }
   return found;
+}
+
+/** `recorded` is the newest status of the history, which knows neither `min_passing` nor the hosts that were shut down. */
+function currentStatus(service: string, { problems, services }: ProblemList, recorded: string): string {
+  const counts = services.find(({ name }) => name === service);
+  if (counts === undefined || recorded === 'maintenance') return recorded;
+  const isFailing = problems.some(({ kind, serviceName }) => kind === 'service' && serviceName === service);
+  if (!isFailing && counts.stopped === 0) return recorded;
+  return counts.healthy > 0 ? 'degraded' : 'critical';
 }

@@ -1,7 +1,9 @@
 /** Requests to the agent that served the page. */
 import { signal } from '@preact/signals';
+import { root } from './root.ts';
 
-const tokenKey = 'rollcall-token';
+/** One proxy may serve several clusters. */
+const tokenKey = `rollcall-token${root}`;
 
 /** Token of the access rules; '' without one. Kept until the tab is closed. */
 export const token = signal(sessionStorage.getItem(tokenKey) ?? '');
@@ -44,7 +46,7 @@ export async function request<T>(
     signal: stop,
   }: { method?: string; body?: unknown; timeoutMs?: number; signal?: AbortSignal } = {},
 ): Promise<T> {
-  const response = await fetch(path, {
+  const response = await fetch(root + path, {
     method,
     headers: tokenHeaders(),
     signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(stop ? [stop] : [])]),

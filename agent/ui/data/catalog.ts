@@ -1,7 +1,7 @@
 /** The tables that the page shows: a snapshot of the catalog, which events keep up to date. */
 
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
-import { labelsOf } from '../../../proto/schema/check-labels.ts';
+import { affectsDiscovery, labelsOf } from '../../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ApiCheck, CatalogService } from '../../http/consul/row-schemas.ts';
@@ -19,6 +19,7 @@ export interface Check {
   readonly service: string;
   readonly tags: readonly string[];
   readonly labels: Readonly<Record<string, string>>;
+  readonly affectsDiscovery: boolean;
   status: string;
   output: string;
   /** Unix milliseconds of the last change of status. */
@@ -47,7 +48,8 @@ export interface Service {
 }
 
 /** Events that change nothing in the tables. */
-const otherEvents = /^(node\.evidence|leader\.|server\.|security\.|journal\.|agent\.)/;
+const otherEvents =
+  /^(node\.(evidence|missing)|service\.changed|leader\.|server\.|security\.|journal\.|agent\.)/;
 
 export class Catalog {
   readonly nodes = new Map<string, Node>();
@@ -115,7 +117,7 @@ export function checksOf(node: Node): Check[] {
 
 function maintenanceCheck({ Node, Check: id, Service, Output, Time }: HealthEvent): Check {
   const texts = { name: 'Maintenance', notes: Output, output: '', type: 'maintenance', service: '' };
-  const service = { serviceId: Service, tags: [], labels: {} };
+  const service = { serviceId: Service, tags: [], labels: {}, affectsDiscovery: true };
   return { node: Node, id, ...texts, ...service, status: 'maintenance', sinceMs: Date.parse(Time) };
 }
 
@@ -149,6 +151,7 @@ function toCheck(row: ApiCheck): Check {
     service: row.ServiceName,
     tags: row.ServiceTags,
     labels: labelsOf({ definition: row.Definition }),
+    affectsDiscovery: affectsDiscovery({ id: row.CheckID, definition: row.Definition }),
     status: row.RollcallStatus,
     output: row.Output,
     sinceMs: Date.parse(row.LastChange),

@@ -8,9 +8,9 @@ import { connect } from '../../client/index.ts';
 import type { ApiSnapshot } from '../../http/events/event-routes-schemas.ts';
 import { deniesByDefault, needsToken, request, tokenHeaders } from './api.ts';
 import { Catalog } from './catalog.ts';
-import { findProblems } from './problems.ts';
+import { problemList, problemsError, reloadProblems } from './problems.ts';
+import { root } from './root.ts';
 import { listServices } from './services.ts';
-import { silences } from './silences.ts';
 import { status, trouble } from './status.ts';
 
 /** Changes within this time are drawn together. */
@@ -27,18 +27,15 @@ const lagMsMax = 15_000;
 
 /** Changes when the catalog has changed; the object stays the same. */
 const drawn = signal<{ readonly catalog: Catalog | null }>({ catalog: null });
-export const problems = computed(() => {
-  const { catalog } = drawn.value;
-  return catalog === null ? [] : findProblems(catalog, silences.value);
-});
 export const services = computed(() => {
   const { catalog } = drawn.value;
-  return catalog === null ? [] : listServices(catalog);
+  return catalog === null ? [] : listServices(catalog, problemList.value);
 });
 /** The newest events, newest first. */
 export const recentEvents = signal<readonly HealthEvent[]>([]);
-/** Why the catalog cannot be loaded; '' if it can. */
-export const loadError = signal('');
+const catalogError = signal('');
+/** Why the catalog or the problems cannot be loaded; '' if they can. */
+export const loadError = computed(() => catalogError.value || (hasData.value ? problemsError.value : ''));
 /** The page may not show the current state. */
 export const isStale = computed(() => trouble.value !== null || loadError.value !== '');
 /** A cluster has at least one node, so an empty catalog means that the token may read nothing. */
@@ -75,7 +72,7 @@ async function load(): Promise<Position & { readonly restMs: number }> {
   const snapshot = await request<ApiSnapshot>('/v1/events/snapshot?stale', { timeoutMs: 60_000 });
   current = new Catalog(snapshot);
   isOutdated = false;
-  loadError.value = '';
+  catalogError.value = '';
   drawn.value = { catalog: current };
   const restMs = Math.max(restMsMin, restFactor * (performance.now() - startMs));
   return { after: snapshot.Offset, log: snapshot.Log, restMs };
@@ -84,6 +81,7 @@ async function load(): Promise<Position & { readonly restMs: number }> {
 function receive(event: HealthEvent): void {
   const recent = recentEvents.peek();
   if (event.Offset > (recent[0]?.Offset ?? 0)) recentEvents.value = [event, ...recent].slice(0, recentMax);
+  reloadProblems();
   if (current?.apply(event) === false) isOutdated = true;
   else drawSoon();
 }
@@ -91,7 +89,7 @@ function receive(event: HealthEvent): void {
 /** Follows the log until the catalog has to be loaded again. */
 async function followFrom({ after, log, restMs }: Position & { readonly restMs: number }): Promise<void> {
   const restUntilMs = performance.now() + restMs;
-  const client = connect(location.origin, { headers: tokenHeaders(), retryMsMax: retryMs });
+  const client = connect(location.origin + root, { headers: tokenHeaders(), retryMsMax: retryMs });
   let position = after;
   let awaited = { offset: after, sinceMs: 0 };
   const mustReload = () => {
@@ -148,7 +146,7 @@ export async function startLive(): Promise<void> {
         continue;
       }
     } catch (error) {
-      loadError.value = error instanceof Error ? error.message : String(error);
+      catalogError.value = error instanceof Error ? error.message : String(error);
     }
     await new Promise((resolve) => setTimeout(resolve, retryMs));
   }

@@ -1,7 +1,8 @@
 /** The services of the catalog with their instances. */
+import type { ApiProblemList } from '../../http/notify/problems-schemas.ts';
 import type { Catalog, Node, Service } from './catalog.ts';
 import { groupBy } from './group-by.ts';
-import { instanceStatus, worstStatus } from './problems.ts';
+import { instanceStatus, worstStatus } from './statuses.ts';
 
 export interface Instance extends Service {
   readonly host: Node;
@@ -14,22 +15,32 @@ export interface ServiceSummary {
   readonly instances: readonly Instance[];
   /** Number of instances that Consul's clients would use. */
   readonly good: number;
+  /** Also counts the instances of nodes that were shut down, which are not in the catalog. */
+  readonly expected: number;
   readonly status: string;
 }
 
-/** By name. Instances of nodes that have left are not in the catalog. */
-export function listServices(catalog: Catalog): ServiceSummary[] {
+/** By name. Without `list`, which needs a leader, the numbers come from the catalog. */
+export function listServices(catalog: Catalog, list: ApiProblemList | null): ServiceSummary[] {
   const instances = [...catalog.nodes.values()].flatMap((host) =>
     host.services.map((service) => ({ ...service, host, status: instanceStatus(host, service.id) })),
   );
-  return [...groupBy(instances, ({ name }) => name)]
-    .map(([name, all]) => ({
-      name,
-      tags: [...new Set(all.flatMap(({ tags }) => tags))].sort(),
-      instances: all,
-      good: all.filter(isHealthy).length,
-      status: serviceStatus(all),
-    }))
+  const byName = groupBy(instances, ({ name }) => name);
+  const counts = new Map(list?.Services.map((service) => [service.Name, service]));
+  const failing = new Set(
+    list?.Problems.filter(({ Kind, Expected }) => Kind === 'service' && !Expected).map(
+      ({ ServiceName }) => ServiceName,
+    ),
+  );
+  return [...new Set([...byName.keys(), ...counts.keys()])]
+    .map((name) => {
+      const all = byName.get(name) ?? [];
+      const good = counts.get(name)?.Healthy ?? all.filter(isHealthy).length;
+      const expected = counts.get(name)?.Expected ?? all.length;
+      const tags = [...new Set(all.flatMap((instance) => instance.tags))].sort();
+      const status = failing.has(name) ? 'critical' : serviceStatus(all, good, expected);
+      return { name, tags, instances: all, good, expected, status };
+    })
     .sort((a, b) => a.name.localeCompare(b.name));
 }
 
@@ -38,8 +49,9 @@ function isHealthy({ status }: Instance): boolean {
 }
 
 /** One failed instance of fifty must not look like a service that is down. */
-function serviceStatus(instances: readonly Instance[]): string {
+function serviceStatus(instances: readonly Instance[], good: number, expected: number): string {
   const worst = worstStatus(instances.map(({ status }) => status));
-  if (!['failed', 'critical', 'stale'].includes(worst)) return worst;
-  return instances.some(isHealthy) ? 'degraded' : 'critical';
+  const isAbsent = good < expected && instances.length < expected;
+  if (!isAbsent && !['failed', 'critical', 'stale'].includes(worst)) return worst;
+  return good > 0 ? 'degraded' : 'critical';
 }

@@ -2,6 +2,7 @@
 import { signal } from '@preact/signals';
 import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 import { request } from './api.ts';
+import { reloadProblems } from './problems.ts';
 
 const everyMs = 30_000;
 
@@ -10,6 +11,7 @@ export const silences = signal<readonly ApiSilence[]>([]);
 /** Without the permission to read them, the list stays empty. */
 export async function loadSilences(): Promise<void> {
   silences.value = await request<ApiSilence[]>('/v1/silences').catch(() => silences.peek());
+  reloadProblems();
 }
 
 export function startSilences(): void {

@@ -2,12 +2,13 @@
 import { computed, signal } from '@preact/signals';
 import type { ClusterStatus, ServerState } from '../../http/ui/cluster-status-schemas.ts';
 import { request } from './api.ts';
+import { root } from './root.ts';
 import { describeTrouble, type Trouble } from './trouble.ts';
 
 const everyMs = 4_000;
 const everyMsHidden = 15_000;
 const everyMsLost = 1_500;
-const serversKey = 'rollcall-pages';
+const serversKey = `rollcall-pages${root}`;
 
 export const status = signal<ClusterStatus | null>(null);
 /** When the agent last responded, in Unix milliseconds of this device. */

@@ -3,10 +3,13 @@ import type { ApiCheck } from '../../http/consul/row-schemas.ts';
 import { request } from '../data/api.ts';
 import { type Check, hasRuns, maintenanceReason } from '../data/catalog.ts';
 import { useCatalog } from '../data/live.ts';
+import { problems } from '../data/problems.ts';
 import { CheckHistory } from '../history/history.tsx';
 import { Values } from '../history/values.tsx';
+import { Acknowledge } from '../parts/acknowledge.tsx';
 import { Actions } from '../parts/actions.tsx';
 import { Output } from '../parts/output.tsx';
+import { ProblemList } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { At, Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
@@ -17,6 +20,7 @@ const outputEveryMs = 10_000;
 export function CheckPage({ node: nodeName, id }: { node: string; id: string }) {
   const node = useCatalog()?.nodes.get(nodeName);
   const check = node?.checks.get(id);
+  const own = problems.value.filter(({ Node, CheckID }) => Node === nodeName && CheckID === id);
   const reason = node && check && maintenanceReason(node, check.serviceId);
   return (
     <>
@@ -45,6 +49,8 @@ export function CheckPage({ node: nodeName, id }: { node: string; id: string }) 
         </p>
       )}
       {reason !== undefined && <p class="banner">In maintenance: {reason}</p>}
+      {own.length > 0 &&
+        (check === undefined ? <ProblemList problems={own} /> : <Acknowledge problems={own} />)}
       {check !== undefined && <SilenceNote node={node!} check={check} />}
       {check !== undefined && (
         <Actions node={nodeName} check={id} canRun={hasRuns(check) && node?.state === 'alive'} />

@@ -1,8 +1,9 @@
 /** The lists of all services, nodes and checks. */
 import { type Check, checksOf, type Node } from '../data/catalog.ts';
 import { services, useCatalog } from '../data/live.ts';
-import { nodeStatus } from '../data/problems.ts';
+import { missingNodes } from '../data/problems.ts';
 import { pairs } from '../data/rows.ts';
+import { nodeStatus } from '../data/statuses.ts';
 import { FilteredList } from '../parts/filtered-list.tsx';
 import { Since } from '../parts/since.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
@@ -25,7 +26,7 @@ export function Services() {
       keyOf={({ name }) => name}
       columns={{
         Service: ({ name }) => <a href={serviceHref(name)}>{name}</a>,
-        Healthy: ({ good, instances }) => `${good} of ${instances.length}`,
+        Healthy: ({ good, expected }) => `${good} of ${expected}`,
         Tags: ({ tags }) => tags.join(', '),
       }}
     />
@@ -35,7 +36,7 @@ export function Services() {
 export function Nodes() {
   const rows = useNodes().map((node) => ({
     ...node,
-    status: nodeStatus(node),
+    status: nodeStatus(node, missingNodes.value),
     texts: [node.name, node.address, ...node.services.map(({ name }) => name)],
     tags: node.services.flatMap(({ tags }) => tags),
     labels: labelsOf(node, checksOf(node)),

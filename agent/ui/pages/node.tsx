@@ -1,13 +1,15 @@
 import { checksOf, maintenanceReason } from '../data/catalog.ts';
 import { useCatalog } from '../data/live.ts';
-import { nodeStatus } from '../data/problems.ts';
+import { missingNodes, problems } from '../data/problems.ts';
 import { pairs } from '../data/rows.ts';
+import { nodeStatus } from '../data/statuses.ts';
 import { FailureStorySection } from '../history/failure.tsx';
 import { NodeHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
 import { Actions } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
+import { ProblemList } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
@@ -25,7 +27,8 @@ export function NodePage({ name }: { name: string }) {
       ) : (
         <>
           <p class="lead">
-            <Status status={nodeStatus(node)} /> {node.state !== 'alive' && <Since ms={node.sinceMs} />}
+            <Status status={nodeStatus(node, missingNodes.value)} />{' '}
+            {node.state !== 'alive' && <Since ms={node.sinceMs} />}
             <span class="quiet">
               {node.address}
               {pairs(node.meta).map((pair) => ` · ${pair}`)}
@@ -36,6 +39,7 @@ export function NodePage({ name }: { name: string }) {
           <Actions node={name} isMaintained={node.state === 'alive' ? reason !== undefined : undefined} />
         </>
       )}
+      <ProblemList problems={problems.value.filter(({ Node }) => Node === name)} />
       <FailureStorySection node={name} isFailed={node?.state === 'failed'} />
       {node !== undefined && node.services.length > 0 && (
         <p>

@@ -1,15 +1,17 @@
 import { serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import { checksOf, maintenanceReason } from '../data/catalog.ts';
 import { services, useCatalog } from '../data/live.ts';
-import { worstFirst } from '../data/problems.ts';
+import { problems } from '../data/problems.ts';
 import { pairs } from '../data/rows.ts';
 import type { Instance } from '../data/services.ts';
+import { worstFirst } from '../data/statuses.ts';
 import { ServiceHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
 import { Actions } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { useMore } from '../parts/more.tsx';
+import { ProblemList } from '../parts/problem-list.tsx';
 import { matchesSearch, SearchBar } from '../parts/search.tsx';
 import { Status } from '../parts/status.tsx';
 import { nodeHref } from '../route.ts';
@@ -35,12 +37,12 @@ export function ServicePage({ name }: { name: string }) {
         <p>There is no service with this name now.</p>
       ) : (
         <p class="lead">
-          <Status status={service.status} /> {service.good} of {service.instances.length} instances are
-          healthy
+          <Status status={service.status} /> {service.good} of {service.expected} instances are healthy
           {service.tags.length > 0 && <span class="quiet">Tags: {service.tags.join(', ')}</span>}
         </p>
       )}
       {service !== undefined && <Actions service={name} />}
+      <ProblemList problems={problems.value.filter(({ ServiceName }) => ServiceName === name)} />
       {service !== undefined && <ServiceHistory name={name} version={service.status} />}
       {(service?.instances.length ?? 0) > 5 && (
         <SearchBar

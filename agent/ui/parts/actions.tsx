@@ -117,6 +117,22 @@ export function ChangeButton({
   );
 }
 
+export function NameField() {
+  return (
+    <label>
+      Your name{' '}
+      <input name="by" required maxLength={100} defaultValue={localStorage.getItem(userKey) ?? ''} />
+    </label>
+  );
+}
+
+/** Returns the value of `NameField`, and keeps it for the next form. */
+export function rememberName(form: FormData): string {
+  const name = String(form.get('by') ?? '').trim();
+  localStorage.setItem(userKey, name);
+  return name;
+}
+
 interface Fields {
   readonly reason: string;
   readonly by: string;
@@ -134,9 +150,7 @@ function ReasonForm({
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const data = new FormData(event.currentTarget as HTMLFormElement);
-    const text = (name: string) => String(data.get(name) ?? '').trim();
-    localStorage.setItem(userKey, text('by'));
-    onSubmit({ reason: text('reason'), by: text('by'), length });
+    onSubmit({ reason: String(data.get('reason') ?? '').trim(), by: rememberName(data), length });
   };
   return (
     <form onSubmit={submit}>
@@ -155,10 +169,7 @@ function ReasonForm({
       <label>
         Reason <input name="reason" required maxLength={500} />
       </label>
-      <label>
-        Your name{' '}
-        <input name="by" required maxLength={100} defaultValue={localStorage.getItem(userKey) ?? ''} />
-      </label>
+      <NameField />
       <button type="submit">{kind === 'silence' ? 'Silence' : 'Start maintenance'}</button>
     </form>
   );

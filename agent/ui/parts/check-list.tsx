@@ -1,6 +1,6 @@
 /** Checks with the bar of their last day. */
 import type { Check, Node } from '../data/catalog.ts';
-import { worstFirst } from '../data/problems.ts';
+import { worstFirst } from '../data/statuses.ts';
 import { useHistory } from '../history/history.tsx';
 import { StatusBar } from '../history/status-bar.tsx';
 import { checkHref } from '../route.ts';

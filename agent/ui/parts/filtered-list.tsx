@@ -1,7 +1,7 @@
 /** A list with search, filters and groups. The worst rows are first. */
 import { useState } from 'preact/hooks';
-import { worstFirst } from '../data/problems.ts';
 import { distinct, groupRows, type Row } from '../data/rows.ts';
+import { worstFirst } from '../data/statuses.ts';
 import { query } from '../route.ts';
 import { useMore } from './more.tsx';
 import { Choice, matchesSearch, SearchBar } from './search.tsx';

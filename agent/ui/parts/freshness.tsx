@@ -1,6 +1,7 @@
 /** How old the data is, and what is wrong with the agent or the servers. */
 import { isStale, loadError, recentEvents } from '../data/live.ts';
 import { heardMs, isLost, nowMs, otherPages, recordedMs, status, trouble } from '../data/status.ts';
+import { href } from '../route.ts';
 import { formatAge, formatClock, formatTime } from '../text/time.ts';
 
 export function TroubleBanner() {
@@ -24,7 +25,7 @@ export function TroubleBanner() {
         <p>
           Pages of other agents:{' '}
           {pages.map(({ name, url }) => (
-            <a key={name} href={url + location.pathname.slice('/ui'.length) + location.search}>
+            <a key={name} href={url + location.pathname.slice(href().length) + location.search}>
               {name}
             </a>
           ))}

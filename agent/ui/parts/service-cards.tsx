@@ -1,5 +1,5 @@
-import { worstFirst } from '../data/problems.ts';
 import type { ServiceSummary } from '../data/services.ts';
+import { worstFirst } from '../data/statuses.ts';
 import { serviceHref } from '../route.ts';
 import { Status, toneOf } from './status.tsx';
 
@@ -10,13 +10,13 @@ export function ServiceCards({ services, max }: { services: readonly ServiceSumm
     <ul class="cards">
       {worstFirst(services)
         .slice(0, max)
-        .map(({ name, good, instances, status }) => (
+        .map(({ name, good, expected, status }) => (
           <li key={name} class={toneOf(status)}>
             <a href={serviceHref(name)}>
               <Status status={status} short />
               <span class="name">{name}</span>
               <span class="quiet">
-                {good} of {instances.length}
+                {good} of {expected}
                 <span class="hidden-text"> instances are healthy</span>
               </span>
             </a>

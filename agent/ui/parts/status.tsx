@@ -1,6 +1,7 @@
 /** A status with a symbol of its own, so that it does not depend on seeing colours. */
 const symbols: Readonly<Record<string, string>> = {
   failed: '✕',
+  missing: '✕',
   critical: '✕',
   stale: '?',
   warning: '!',
@@ -15,6 +16,7 @@ const symbols: Readonly<Record<string, string>> = {
 
 const tones: Readonly<Record<string, string>> = {
   failed: 'bad',
+  missing: 'bad',
   critical: 'bad',
   stale: 'bad',
   warning: 'warn',

@@ -83,6 +83,8 @@ export interface ProblemList {
     readonly name: string;
     readonly healthy: number;
     readonly expected: number;
+    /** The part of `expected` that is on hosts that were shut down. */
+    readonly stopped: number;
   }>;
   /** Names of the nodes that were shut down and are expected back, including the missing ones. */
   readonly stoppedNodes: readonly string[];

@@ -57,6 +57,15 @@ test.each([
   expect(problemsOf(`{receiver: ops, ${first}}\n    - {receiver: ops, ${second}}`)).toEqual([]);
 });
 
+test('receivers on a client agent are an error', () => {
+  const problems = new Problems();
+  const tree = parseConfigText('a.yaml', head.replace('server: true', 'server: false'), problems)!;
+  checkNotify(tree, { complete: true }, problems);
+  expect(problems.sorted(['a.yaml']).map(formatProblem)).toEqual([
+    expect.stringMatching(/error: notify.*no effect/),
+  ]);
+});
+
 test('an unknown receiver is a warning when another file may define it', () => {
   expect(problemsOf('{receiver: opps}', false)).toEqual([
     expect.stringMatching(/warning: .* no receiver "opps"/),

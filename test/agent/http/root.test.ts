@@ -17,11 +17,12 @@ test('every address below /ui is the web page, which may load only files of its 
     "default-src 'none'; script-src 'self'; style-src 'self';",
   );
   expect(page.text).not.toMatch(/<script>|<style|style=| on[a-z]+=|https?:/);
-  const files = [...page.text.matchAll(/"(\/ui\/assets\/[^"]+)"/g)].map((match) => match[1]!);
+  const files = [...page.text.matchAll(/"\.(\/ui\/assets\/[^"]+)"/g)].map((match) => match[1]!);
   expect(new Set(files.map((file) => file.replace(/.*\./, '')))).toEqual(new Set(['css', 'js']));
   let compressedBytes = 0;
   for (const file of files) {
     const { status, header, text } = await api.request(file);
+    expect((await api.request(`/ui/nodes${file}`)).text).toBe(text);
     compressedBytes += gzipSync(text).length;
     expect([status, header('cache-control')]).toEqual([200, 'public, max-age=31536000, immutable']);
   }

@@ -2,12 +2,13 @@ import { expect, test } from 'vitest';
 import type { ApiCheck, CatalogService } from '../../../agent/http/consul/row-schemas.ts';
 import type { ApiSnapshot, SnapshotNode } from '../../../agent/http/events/event-routes-schemas.ts';
 import type { ApiSilence } from '../../../agent/http/notify/silences-schemas.ts';
-import { Catalog } from '../../../agent/ui/data/catalog.ts';
-import { groupProblems } from '../../../agent/ui/data/problem-groups.ts';
-import { findProblems, nodeStatus } from '../../../agent/ui/data/problems.ts';
+import { Catalog, maintenanceReason } from '../../../agent/ui/data/catalog.ts';
 import { listServices } from '../../../agent/ui/data/services.ts';
+import { findSilence } from '../../../agent/ui/data/silence-match.ts';
+import { nodeStatus } from '../../../agent/ui/data/statuses.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
+import { noProblems, problem } from './problem.ts';
 
 const time = '2026-12-21T03:12:00.000Z';
 
@@ -50,13 +51,12 @@ function event(fields: Partial<HealthEvent> & Pick<HealthEvent, 'Kind'>): Health
 
 test('a change of a check is applied without loading the catalog again', () => {
   const catalog = new Catalog(snapshot(['web-1'], [check('web-1', 'http', 'passing', 'shop')]));
-  expect(findProblems(catalog)).toEqual([]);
   const change = { Node: 'web-1', Check: 'http', To: 'critical', Output: '503' };
   expect(catalog.apply(event({ Kind: 'check.changed', ...change }))).toBe(true);
-  expect(findProblems(catalog)).toMatchObject([
+  expect([...catalog.nodes.get('web-1')!.checks.values()]).toMatchObject([
     { status: 'critical', output: '503', sinceMs: Date.parse('2026-12-21T03:13:00.000Z') },
   ]);
-  expect(listServices(catalog)).toMatchObject([{ name: 'shop', good: 0, status: 'critical' }]);
+  expect(listServices(catalog, null)).toMatchObject([{ name: 'shop', good: 0, status: 'critical' }]);
 });
 
 test('events with too little data require a new snapshot', () => {
@@ -67,32 +67,30 @@ test('events with too little data require a new snapshot', () => {
   expect(catalog.apply(event({ Kind: 'leader.elected', Node: 'web-1' }))).toBe(true);
 });
 
-test('a failed node is one problem, and its checks are not counted', () => {
-  const checks = [check('web-1', 'http', 'critical'), check('web-2', 'http', 'warning')];
-  const catalog = new Catalog(snapshot(['web-1', 'web-2'], checks));
+test('the status of a node follows its failure and recovery, and the list of missing nodes', () => {
+  const catalog = new Catalog(snapshot(['web-1'], [check('web-1', 'http', 'critical')]));
+  const node = catalog.nodes.get('web-1')!;
   catalog.apply(event({ Kind: 'node.failed', Node: 'web-1', To: 'failed' }));
-  expect(findProblems(catalog).map(({ node, status }) => [node.name, status])).toEqual([
-    ['web-1', 'failed'],
-    ['web-2', 'warning'],
-  ]);
+  expect(nodeStatus(node, new Set())).toBe('failed');
   catalog.apply(event({ Kind: 'node.recovered', Node: 'web-1', To: 'alive' }));
-  expect(findProblems(catalog).map(({ status }) => status)).toEqual(['critical', 'warning']);
+  expect(nodeStatus(node, new Set())).toBe('critical');
+  expect(nodeStatus({ ...node, state: 'left' }, new Set(['web-1']))).toBe('missing');
 });
 
 test('a failure during maintenance shows the reason for the maintenance', () => {
   const maintenance = { ...check('web-1', '_node_maintenance', 'maintenance'), Notes: 'new disk' };
   const catalog = new Catalog(snapshot(['web-1'], [check('web-1', 'http', 'critical'), maintenance]));
-  expect(findProblems(catalog)).toMatchObject([{ status: 'critical', expected: 'Maintenance: new disk' }]);
-  expect(nodeStatus(catalog.nodes.get('web-1')!)).toBe('maintenance');
+  expect(maintenanceReason(catalog.nodes.get('web-1')!, '')).toBe('new disk');
+  expect(nodeStatus(catalog.nodes.get('web-1')!, new Set())).toBe('maintenance');
 });
 
 test('maintenance that starts and ends is applied without loading the catalog again', () => {
   const catalog = new Catalog(snapshot(['web-1'], [check('web-1', 'http', 'critical', 'shop')]));
   const ofShop = { Node: 'web-1', Service: 'shop', Check: '_service_maintenance:shop' };
   expect(catalog.apply(event({ Kind: 'maintenance.started', ...ofShop, Output: 'update' }))).toBe(true);
-  expect(findProblems(catalog)).toMatchObject([{ expected: 'Maintenance: update' }]);
+  expect(maintenanceReason(catalog.nodes.get('web-1')!, 'shop')).toBe('update');
   expect(catalog.apply(event({ Kind: 'maintenance.ended', ...ofShop }))).toBe(true);
-  expect(findProblems(catalog)).toMatchObject([{ expected: undefined }]);
+  expect(maintenanceReason(catalog.nodes.get('web-1')!, 'shop')).toBeUndefined();
 });
 
 test('a silence applies to what it names, and only while it is active', () => {
@@ -111,19 +109,25 @@ test('a silence applies to what it names, and only while it is active', () => {
     End: '',
   };
   const silence = { ...empty, By: 'anna', Reason: 'known', ActiveUntil: time, Next: '' };
-  const reasons = (fields: Partial<ApiSilence>) =>
-    findProblems(catalog, [{ ...silence, ...fields }]).map(({ expected }) => expected);
-  expect(reasons({ Node: 'WEB-*' })).toEqual(['Silenced by anna: known']);
-  expect(reasons({ Service: 'shop', Check: 'http' })).toEqual(['Silenced by anna: known']);
-  expect(reasons({ Service: 'other' })).toEqual([undefined]);
-  expect(reasons({ Node: 'web-1', ActiveUntil: '' })).toEqual([undefined]);
+  const node = catalog.nodes.get('web-1')!;
+  const reason = (fields: Partial<ApiSilence>) =>
+    findSilence([{ ...silence, ...fields }], { node, check: node.checks.get('http') })?.Reason;
+  expect(reason({ Node: 'WEB-*' })).toBe('known');
+  expect(reason({ Service: 'shop', Check: 'http' })).toBe('known');
+  expect(reason({ Service: 'other' })).toBeUndefined();
+  expect(reason({ Node: 'web-1', ActiveUntil: '' })).toBeUndefined();
 });
 
-test('the same failure on many nodes becomes one entry', () => {
-  const names = ['web-1', 'web-2', 'web-3', 'web-4', 'web-5'];
-  const checks = names.map((name) => check(name, 'http', 'critical', 'shop'));
-  const catalog = new Catalog(snapshot(names, [...checks, check('web-1', 'disk', 'critical')]));
-  const groups = groupProblems(findProblems(catalog));
-  expect(groups.map(({ problems }) => problems.length).sort()).toEqual([1, 5]);
-  expect(groups.find(({ problems }) => problems.length === 5)?.title).toBe('http check');
+test('services count the instances of hosts that were shut down, and are critical below min_passing', () => {
+  const catalog = new Catalog(snapshot(['web-1', 'web-2', 'web-3', 'web-4'], []));
+  const Services = [
+    { Name: 'shop', Healthy: 4, Expected: 5 },
+    { Name: 'wiki', Healthy: 0, Expected: 1 },
+  ];
+  expect(listServices(catalog, { ...noProblems, Services })).toMatchObject([
+    { name: 'shop', good: 4, expected: 5, status: 'degraded' },
+    { name: 'wiki', good: 0, expected: 1, status: 'critical' },
+  ]);
+  const Problems = [problem({ Kind: 'service', ServiceName: 'shop' })];
+  expect(listServices(catalog, { ...noProblems, Services, Problems })[0]!.status).toBe('critical');
 });

@@ -34,6 +34,7 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
     'cursor.list': { cursors: [{}] },
     'server.health': { servers: [{}], failureTolerance: 0 },
     'catalog.query': { rows: { nodes: [{}], services: [], checks: [check] } },
+    'problems.list': { problems: [{}], nodes: { expected: 1 } },
     'notify.status': { configured: true, lag: 0, receivers: [{}] },
   };
   const context = {

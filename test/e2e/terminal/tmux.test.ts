@@ -108,6 +108,8 @@ describeWithPeers('in a terminal', ['tmux', 'zsh', 'fish'], () => {
       Status: 'critical',
       Output: '9%s ^r full\nsecond line',
     });
+    await screen().toMatch(/critical.*9%s \^r full/);
+    await type('2');
     await screen().toMatch(/> critical .*9%s \^r full/);
     await type('Enter');
     await screen().toContain('second line');

@@ -15,7 +15,7 @@ test('a host that never returns keeps its problems and is missing until it is re
   cluster.shutDown('web');
   cluster.wait(599);
   expect(cluster.open().map(({ kind }) => kind)).toEqual(['check', 'service']);
-  expect(serviceCounts(cluster.fsm.state)).toEqual([{ name: 'shop', healthy: 0, expected: 1 }]);
+  expect(serviceCounts(cluster.fsm.state)).toEqual([{ name: 'shop', healthy: 0, expected: 1, stopped: 1 }]);
   cluster.wait(1);
   expect(cluster.open('node')).toMatchObject([{ status: 'missing', severity: 'critical' }]);
   cluster.apply({ kind: 'node.reap', v: 1, node: 'web', life: 1 });

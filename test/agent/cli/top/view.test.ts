@@ -6,6 +6,7 @@ import { widthOf } from '../../../../agent/cli/output/width.ts';
 import { ClusterData } from '../../../../agent/cli/top/cluster-data.ts';
 import { TopView } from '../../../../agent/cli/top/view.ts';
 import type { ClusterStatus, ServerState } from '../../../../agent/http/ui/cluster-status-schemas.ts';
+import { noProblems, problem } from '../../ui/problem.ts';
 
 function top(Output = '') {
   const data = new ClusterData(new Api('127.0.0.1'), 2_000);
@@ -14,6 +15,7 @@ function top(Output = '') {
     (_, n) => ({ Node: `web-${n}`, CheckID: 'disk', ServiceName: '', Status: 'passing', Output }) as ApiCheck,
   );
   const view = new TopView(data);
+  view.press('2');
   const render = (columns = 80) =>
     view.render({ columns, rows: 24, colors: true }, data.status.readAtMs).join('\n');
   const press = (...keys: string[]) => {
@@ -23,6 +25,24 @@ function top(Output = '') {
   };
   return { data, render, press };
 }
+
+test('the details of a problem say who was notified', () => {
+  const { data, press } = top();
+  data.problems.value = {
+    ...noProblems,
+    Problems: [problem({ Kind: 'node', Status: 'missing', Notified: ['ops'] })],
+  };
+  expect(press('1')).toMatch(/1 problem;.*> missing +web-1/s);
+  expect(press('ENTER')).toContain('Notified ops');
+});
+
+test('a list of problems that cannot be read any more does not look empty', () => {
+  const { data, press } = top();
+  data.problems.value = noProblems;
+  expect(press('1')).toContain('Everything is passing');
+  data.problems.error = 'Permission denied';
+  expect(press()).not.toMatch(/Everything is passing|no problems/);
+});
 
 test('the selection stays on its row when the order changes', () => {
   const { data, press } = top();

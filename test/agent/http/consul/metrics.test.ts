@@ -74,7 +74,7 @@ test('/metrics has the status of each check, and one series per status', async (
   expect(text).toContain('rollcall_server_connected 0\n');
 });
 
-test('the leader has the state of each node, its failing checks, the servers and the notifications', async () => {
+test('the leader has the state of each node, the servers and the notifications', async () => {
   const api = await startApi(leads);
   const { call } = api.server;
   const receiver = { name: 'pager', delivered: 3, failed: 1, waiting: 2, reachable: false };
@@ -88,7 +88,6 @@ test('the leader has the state of each node, its failing checks, the servers and
   api.server.flap('ext', 'critical', 1);
   const { text } = await api.request('/metrics');
   expect(text).toMatch(/^rollcall_node_up\{node="ext"\} 1$/m);
-  expect(text).toMatch(/^rollcall_check_failing\{node="ext",check="\w+",service="",status="critical"\} 1$/m);
   expect(text).toContain('rollcall_servers_failure_tolerance 1\n');
   expect(text).toContain('rollcall_server_healthy{server="s1"} 1\n');
   expect(text).toContain('rollcall_notifications_failed_total{receiver="pager"} 1\n');

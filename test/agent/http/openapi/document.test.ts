@@ -28,6 +28,7 @@ const values: Readonly<Record<string, string>> = {
 };
 const queries: Readonly<Record<string, string>> = {
   '/v1/events/history': 'node=web-1',
+  '/v1/notify/explain': 'node=web-1',
   '/v1/health/values/{node}': 'check=port',
 };
 

@@ -1,0 +1,65 @@
+/** `rollcall notify explain NODE[/CHECK]`: who would be notified of a failure, and when. */
+import { Command } from 'commander';
+import { formatDuration } from '../../../proto/text/duration.ts';
+import type { Explanation } from '../../http/notify/status-schemas.ts';
+import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { findTargets } from '../names.ts';
+import { formatTable } from '../output/table.ts';
+import { type Display, type Io, stripControlChars } from '../terminal.ts';
+
+export function explainCommand(io: Io): Command {
+  return withAgent(new Command('explain'))
+    .description('Show who would be notified of a failure, and when.')
+    .argument('<name>', 'NODE, NODE/CHECK or NODE/SERVICE')
+    .action(async (name: string, options: SharedOptions) => {
+      const api = apiOf(options, io);
+      const found: Explanation[] = [];
+      for (const { Node, CheckID } of await findTargets(api, name))
+        found.push(await api.json('/v1/notify/explain', { node: Node, check: CheckID }));
+      if (options.format === 'json') return printJson(io, found);
+      await io.print(found.map((each) => formatExplanation(each, io.display)).join('\n'));
+    });
+}
+
+function formatExplanation(found: Explanation, display: Display): string {
+  const { Node, Check, Receivers } = found;
+  const rows = Receivers.map((each) => [
+    each.Severity,
+    each.Receiver,
+    `routes[${each.Route}]`,
+    each.RepeatMs === null ? 'never' : formatDuration(each.RepeatMs),
+    whenText(each),
+  ]);
+  const heading = stripControlChars(`If ${Check === '' ? `node ${Node}` : `${Node}/${Check}`} fails:`);
+  // The end of the last column must not be cut.
+  const options = { display: { ...display, columns: Number.POSITIVE_INFINITY } };
+  const table =
+    rows.length === 0 ? '' : formatTable(['Status', 'Receiver', 'Route', 'Repeat', 'When'], rows, options);
+  return `${heading}\n${table}${notesOf(found)
+    .map((note) => `${stripControlChars(note)}\n`)
+    .join('')}`;
+}
+
+function whenText({ AfterMs, Escalation, Group, Active }: Explanation['Receivers'][number]): string {
+  return [
+    AfterMs === 0 ? 'at once' : `after ${formatDuration(AfterMs)}`,
+    Escalation && 'unless acknowledged',
+    Group !== null && (Group.length === 0 ? 'in one group' : `grouped by ${Group.join(' and ')}`),
+    !Active && 'within its hours (not now)',
+  ]
+    .filter(Boolean)
+    .join(', ');
+}
+
+function notesOf({ Check, Configured, Receivers, Suppressed, StartPeriodMs }: Explanation): string[] {
+  if (!Configured) return ['Nobody is notified: add `notify` to the configuration of the servers.'];
+  const notes = (Check === '' ? ['critical'] : ['critical', 'warning'])
+    .filter((severity) => !Receivers.some(({ Severity, Active }) => Severity === severity && Active))
+    .map((severity) => `Nobody is notified of the status ${severity}: no route matches now.`);
+  if (Suppressed !== '') notes.push(`Held back now: ${Suppressed}`);
+  if (StartPeriodMs > 0)
+    notes.push(
+      `After a registration or reboot, it has ${formatDuration(StartPeriodMs)} to pass (start_period).`,
+    );
+  return notes;
+}

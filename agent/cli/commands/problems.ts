@@ -1,0 +1,66 @@
+/** `rollcall problems`: what is wrong now, and who was notified. */
+import { Command } from 'commander';
+import {
+  expectedText,
+  headlineOf,
+  nodesText,
+  notifiedText,
+  outputOf,
+} from '../../http/notify/problem-text.ts';
+import type { ApiProblem, ApiProblemList } from '../../http/notify/problems-schemas.ts';
+import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { timeOrAge } from '../output/age.ts';
+import { paintStatus } from '../output/colors.ts';
+import { cutEnd, wrap } from '../output/width.ts';
+import { type Display, type Io, stripControlChars } from '../terminal.ts';
+import { type WatchOptions, watch, withWatch } from '../watch.ts';
+
+const indent = ' '.repeat(10);
+/** Enough for a service and the causes that it names. */
+const outputLinesMax = 4;
+
+export function command(io: Io): Command {
+  return withWatch(withAgent(new Command())).action((options: SharedOptions & WatchOptions) =>
+    watch(options, io, (screen) => show(options, screen)),
+  );
+}
+
+async function show(options: SharedOptions, io: Io): Promise<void> {
+  const list = await apiOf(options, io).json('/v1/problems');
+  if (options.format === 'json') return printJson(io, list);
+  const entries = expectedLast(list.Problems).map((problem) => formatProblem(problem, io.display));
+  await io.print(`${[summaryOf(list), ...entries].join('\n\n')}\n`);
+}
+
+export function summaryOf(list: ApiProblemList): string {
+  return [headlineOf(list), expectedText(list), nodesText(list)].filter(Boolean).join('; ');
+}
+
+export function expectedLast(problems: readonly ApiProblem[]): ApiProblem[] {
+  return problems.toSorted((a, b) => Number(a.Expected) - Number(b.Expected));
+}
+
+/** Not a table: both the output and the reason for a missing notification must be readable in 80 columns. */
+function formatProblem(problem: ApiProblem, display: Display): string {
+  const status = stripControlChars(problem.Status).padEnd(indent.length);
+  const [first, ...rest] = [
+    `${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}`,
+    ...outputOf(problem)
+      .trim()
+      .split(/\r?\n/, outputLinesMax)
+      .map((line) => cutEnd(line, 500)),
+    notifiedText(problem),
+  ]
+    .filter((text) => text !== '')
+    .flatMap((text) => wrap(stripControlChars(text), display.columns - indent.length));
+  return [(display.colors ? paintStatus(status) : status) + first, ...rest].join(`\n${indent}`);
+}
+
+/** Has the name that `rollcall ack` takes. */
+function subjectOf({ ID, Kind, Node, ServiceName, CheckID, CheckName }: ApiProblem): string {
+  if (Kind === 'service') return `service ${ServiceName} (${ID})`;
+  const names = [CheckName === CheckID ? '' : CheckName, ServiceName && `service ${ServiceName}`].filter(
+    Boolean,
+  );
+  return [Node, CheckID].filter(Boolean).join('/') + (names.length === 0 ? '' : ` (${names.join(', ')})`);
+}

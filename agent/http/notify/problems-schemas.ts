@@ -1,0 +1,47 @@
+/** Schemas and descriptions of the routes in `problems.ts`. */
+import { z } from 'zod';
+import { count, text, texts } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const problem = z.object({
+  ID: text,
+  Kind: z.enum(['check', 'node', 'service', 'server']),
+  Severity: z.enum(['warning', 'critical']),
+  Status: text.describe('warning, critical or stale; of a node failed or missing.'),
+  Node: text,
+  ServiceID: text,
+  ServiceName: text,
+  CheckID: text,
+  CheckName: text,
+  Labels: texts,
+  Since: text,
+  Output: text.describe('Of the last change of status.'),
+  Paused: z.enum(['', 'deregistered', 'left', 'pending']).describe('Why there is no current result.'),
+  Expected: z.boolean().describe('It is silenced, in maintenance or in its start period.'),
+  Notified: z.array(text).describe('Names of the receivers that were told.'),
+  Withheld: z
+    .object({ Reason: text, Text: text })
+    .nullable()
+    .describe('Why a notification is not sent, or not yet.'),
+  AcknowledgedBy: text,
+});
+export type ApiProblem = JsonOf<typeof problem>;
+
+const problemList = z.object({
+  Problems: z.array(problem).describe('Critical before warning, then the newest first.'),
+  Nodes: z.object({
+    Alive: count,
+    Expected: count.describe('Includes nodes that have failed, or were shut down and not retired.'),
+  }),
+  Services: z
+    .array(z.object({ Name: text, Healthy: count, Expected: count }))
+    .describe('Numbers of instances.'),
+});
+export type ApiProblemList = JsonOf<typeof problemList>;
+
+export const operations = {
+  'GET /v1/problems': {
+    summary: 'What is wrong now, and who was notified or why not. Needs a leader.',
+    answer: problemList,
+  },
+} satisfies Operations;

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { headlineOf, outputOf } from '../../../../agent/http/notify/problem-text.ts';
+import { noProblems, problem } from '../../ui/problem.ts';
+
+test.each([
+  ['nothing', 'Everything is passing', {}],
+  ['a host that was shut down', 'No open problems', { Nodes: { Alive: 4, Expected: 5 } }],
+  [
+    'an instance outside discovery',
+    'No open problems',
+    { Services: [{ Name: 'shop', Healthy: 1, Expected: 2 }] },
+  ],
+  ['a silenced problem', 'No open problems', { Problems: [problem({ Expected: true })] }],
+  ['an acknowledged problem', '1 problem', { Problems: [problem({ AcknowledgedBy: 'Ada' })] }],
+  ['a token that reads no node', 'No nodes are visible', { Nodes: { Alive: 0, Expected: 0 } }],
+])('with %s the headline is "%s"', (_, headline, fields) => {
+  expect(headlineOf({ ...noProblems, ...fields })).toBe(headline);
+});
+
+test('the output of a host that was shut down is marked as old', () => {
+  expect(outputOf(problem({ Paused: 'left', Output: 'full' }))).toBe(
+    'The agent was shut down. Last output: full',
+  );
+});

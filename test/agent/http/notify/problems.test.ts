@@ -1,0 +1,84 @@
+/** All views of the list of problems, with a real server and access control. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { ApiProblemList } from '../../../../agent/http/notify/problems-schemas.ts';
+import type { StatusPage } from '../../../../proto/schema/status-page.ts';
+import { until } from '../../../e2e/agents.ts';
+import { AgentHarness } from '../../agent-harness.ts';
+import { rollcall } from '../../cli/harness.ts';
+
+const secret = '11111111-2222-3333-4444-555555555555';
+const harness = new AgentHarness(afterAll);
+const request = (method: 'GET' | 'PUT', path: string) =>
+  harness.request(method, path, undefined, { 'X-Consul-Token': secret });
+const list = async () => (await request('GET', '/v1/problems')).json<ApiProblemList>().Problems;
+
+async function run(line: string): Promise<string> {
+  const { out, error } = await rollcall([...line.split(' '), '--http-addr', harness.url, '--token', secret]);
+  expect(error).toBe('');
+  return out;
+}
+
+beforeAll(async () => {
+  harness.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${secret}}}
+services:
+  - {name: shop, check: {id: http, ttl: 1h, status: passing}}
+  - {name: search, min_passing: 2}
+status_page: {groups: [{name: Web, services: [{service: shop}, {service: search}]}]}
+notify:
+  receivers: [{name: ops, type: exec, args: ["true"]}, {name: boss, type: exec, args: ["true"]}]
+  routes:
+    - {receiver: ops, match: {service: shop, severity: critical}, delay: 0s, escalate_after: 15m, escalate_to: boss}
+`);
+  await harness.start();
+  await until('the check is in the catalog', async () =>
+    (await request('GET', '/v1/health/checks/shop')).text.includes('passing'),
+  );
+  await request('PUT', '/v1/agent/check/fail/http?note=refused');
+  await until('ops is notified', async () => (await list()).some(({ Notified }) => Notified.includes('ops')));
+});
+
+test('without a token the list is an error, not "Everything is passing"', async () => {
+  expect(await rollcall(['problems', '--http-addr', harness.url])).toMatchObject({ code: 1, out: '' });
+});
+
+test('the command, the metrics and the status page show the same failure', async () => {
+  expect(await run('problems')).toMatch(/critical +web-1\/http .*service shop.*\n +refused\n +Notified ops/);
+  expect(await run('problems')).toMatch(/critical +service shop.*\n.*0 of 1.*\n.*on web-1 is critical/);
+  expect((await request('GET', '/metrics')).text).toContain(
+    'rollcall_problem{kind="check",node="web-1",check="http",service="shop",status="critical"} 1\n',
+  );
+  const { Groups } = (await request('GET', '/v1/status/page')).json<StatusPage>();
+  expect(Groups[0]!.Services.map(({ Status }) => Status)).toEqual(['critical', 'degraded']);
+});
+
+test('notify explain names the receivers and the escalation, and says what reaches nobody', async () => {
+  const out = await run('notify explain web-1/shop');
+  expect(out).toMatch(/critical +ops +routes\[0\] +never +at once\n/);
+  expect(out).toMatch(/critical +boss +routes\[0\] +never +after 15m.*unless acknowledged\n/);
+  expect(out).toContain('Nobody is notified of the status warning');
+  expect(await run('notify explain web-1')).toContain('Nobody is notified of the status critical');
+});
+
+test('a check and a service are acknowledged by the names in the list', async () => {
+  await run('ack web-1/http --by Ada');
+  await run(`ack ${/service search \((.*)\)/.exec(await run('problems'))![1]} --by Bob`);
+  expect((await list()).map(({ AcknowledgedBy }) => AcknowledgedBy)).toEqual(
+    expect.arrayContaining(['Ada', 'Bob']),
+  );
+});
+
+test.each([
+  ['maint --enable --service shop --reason update', 'maintenance', 'maint --disable --service shop'],
+  ['silence add --check http --for 1h --reason update', 'silence', ''],
+])(
+  'after `%s` the failure has the reason %s, and neither it nor its service is counted',
+  async (command, reason, undo) => {
+    await run(command);
+    const failure = await until('the reason is listed', async () =>
+      (await list()).find(({ CheckID, Withheld }) => CheckID === 'http' && Withheld?.Reason === reason),
+    );
+    expect(failure).toMatchObject({ Expected: true, Withheld: { Text: expect.stringContaining('update') } });
+    expect((await request('GET', '/metrics')).text).not.toMatch(/^rollcall_problem\{.*shop/m);
+    if (undo !== '') await run(undo);
+  },
+);

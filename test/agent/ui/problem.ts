@@ -1,0 +1,26 @@
+import type { ApiProblem, ApiProblemList } from '../../../agent/http/notify/problems-schemas.ts';
+
+export function problem(fields: Partial<ApiProblem> = {}): ApiProblem {
+  return {
+    ID: `${fields.Node}/${fields.CheckID}`,
+    Kind: 'check',
+    Severity: 'critical',
+    Status: 'critical',
+    Node: 'web-1',
+    ServiceID: '',
+    ServiceName: '',
+    CheckID: '',
+    CheckName: '',
+    Labels: {},
+    Since: '2026-12-21T03:12:00.000Z',
+    Output: '',
+    Paused: '',
+    Expected: false,
+    Notified: [],
+    Withheld: null,
+    AcknowledgedBy: '',
+    ...fields,
+  };
+}
+
+export const noProblems: ApiProblemList = { Problems: [], Nodes: { Alive: 5, Expected: 5 }, Services: [] };
