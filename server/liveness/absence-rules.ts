@@ -64,7 +64,8 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
     const wasLeaderless = facts.leaderless.some(
       ([fromMs, untilMs]) => fromMs <= goneMs + recordMs && goneMs <= untilMs,
     );
-    return !wasLeaderless && facts.absence.fromAgoMs > facts.earlierLeaderAgoMs + reportMs;
+    const marginMs = isUnconfirmed(facts) ? recordMs : reportMs;
+    return !wasLeaderless && facts.absence.fromAgoMs > facts.earlierLeaderAgoMs + marginMs;
   },
   'another server had a leader at that time': ({ absence, answers }) =>
     answers
@@ -106,7 +107,10 @@ function isUnconfirmed({
   uptimeMs,
 }: Pick<AbsenceFacts, 'absence' | 'answers' | 'uptimeMs'>): boolean {
   if (absence.state === 'left' || answers.length === 0) return false;
-  return uptimeMs === null || uptimeMs + transitMs < (absence.untilAgoMs ?? 0);
+  if (uptimeMs === null) return true;
+  const noticedAfterMs = uptimeMs - (absence.untilAgoMs ?? 0);
+  // An observer that noticed the return much later was cut off, and would have reported a failure in any case.
+  return noticedAfterMs < -transitMs || noticedAfterMs > settleMs;
 }
 
 function timesOf({ absence, wallMs }: AbsenceFacts) {

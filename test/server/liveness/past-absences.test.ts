@@ -96,7 +96,7 @@ test('nodes that an earlier leader saw alive did not fail, although a server wit
   harness.timeMs = clock.wallMs();
   harness.alive('db');
   harness.newEvents();
-  context = contextOf(clock, harness);
+  context = { ...contextOf(clock, harness), uptime: async () => ({ runningMs: 1_000 }) };
   absences = new PastAbsences(context);
   await absences.receive([absenceOf(300_000, 1_000)], false);
   await absences.receive([absenceOf(300_000, 1_000)], true);
@@ -205,5 +205,20 @@ test('an old leave that gossip brings again is not written for an agent that ran
   const uptime = async () => ({ runningMs: 35_000 });
   const leave = { ...absenceOf(7_000, 1_000), state: 'left', evidence: null } as const;
   await new PastAbsences({ ...context, uptime }).receive([leave], true);
+  expect(harness.newEvents()).toEqual([]);
+});
+
+test('a later restart does not confirm a failure at a time when a leader wrote to the log', async () => {
+  harness.timeMs = clock.wallMs() - 25_000;
+  harness.alive('db');
+  harness.newEvents();
+  const uptime = async () => ({ runningMs: 6_000 });
+  await new PastAbsences({ ...context, uptime }).receive([absenceOf(46_000, 28_000)], true);
+  expect(harness.newEvents()).toEqual([]);
+});
+
+test('a restart long before the observer saw the return does not confirm its report', async () => {
+  const uptime = async () => ({ runningMs: 44_000 });
+  await new PastAbsences({ ...context, uptime }).receive([absenceOf(56_000, 2_000)], false);
   expect(harness.newEvents()).toEqual([]);
 });
