@@ -14,6 +14,8 @@ const nodeExit = z.object({
   elapsedMs: z.number(),
   /** Unix milliseconds of this exit and earlier ones, newest first, so that an absence that is reported late is not recorded twice. */
   endedMs: z.array(z.number()).readonly(),
+  /** From the exit to the return in the log, in Unix milliseconds. An observer may have noticed that exit at any time in between. */
+  lastAbsence: z.tuple([z.number(), z.number()]).readonly().optional(),
 });
 export type NodeExit = Readonly<z.infer<typeof nodeExit>>;
 
@@ -45,7 +47,14 @@ export const nodeExitsTable = defineTable({
   commands: {
     'node.evidence': { level: 1, version: 1, apply: applyNodeEvidence },
   },
-  onEvent: ({ state }, { Kind, Node }) => Kind === 'node.reaped' && state.nodeExits.delete(Node),
+  onEvent({ state: { nodeExits }, timeMs }, { Kind, Node, Cause }) {
+    if (Kind === 'node.reaped') return nodeExits.delete(Node);
+    const isReturn = (Kind === 'node.recovered' || Kind === 'node.joined') && Cause !== 'late';
+    const exit = isReturn ? nodeExits.get(Node) : undefined;
+    if (exit === undefined) return false;
+    nodeExits.set(Node, { ...exit, lastAbsence: [exit.endedMs[0]!, timeMs] });
+    return true;
+  },
 });
 
 /** Observers can notice the same failure this far apart, in milliseconds. */
@@ -59,7 +68,8 @@ export function isExitRecorded(
   node: string,
   { goneMs, returnedMs }: { readonly goneMs: number; readonly returnedMs: number },
 ): boolean {
-  const endedMs = nodeExits.get(node)?.endedMs ?? [];
+  const { endedMs = [], lastAbsence } = nodeExits.get(node) ?? {};
+  if (lastAbsence !== undefined && lastAbsence[0] <= goneMs && goneMs <= lastAbsence[1]) return true;
   return endedMs.some((timeMs) => timeMs >= goneMs - spreadMs && timeMs <= returnedMs + spreadMs);
 }
 
@@ -71,9 +81,9 @@ export function recordExit(
   timeMs: number,
 ): void {
   const { state } = change;
-  const earlierMs = state.nodeExits.get(name)?.endedMs ?? [];
-  const endedMs = [timeMs, ...earlierMs].slice(0, endsMax);
-  state.nodeExits.set(name, { life, offset, elapsedMs: state.elapsedMs, endedMs });
+  const earlier = state.nodeExits.get(name);
+  const endedMs = [timeMs, ...(earlier?.endedMs ?? [])].slice(0, endsMax);
+  state.nodeExits.set(name, { ...earlier, life, offset, elapsedMs: state.elapsedMs, endedMs });
   change.markChanged(nodeExitsTable.name);
 }
 

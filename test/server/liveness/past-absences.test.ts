@@ -222,3 +222,14 @@ test('a restart long before the observer saw the return does not confirm its rep
   await new PastAbsences({ ...context, uptime }).receive([absenceOf(56_000, 2_000)], false);
   expect(harness.newEvents()).toEqual([]);
 });
+
+test('a failure that an observer noticed late is not written again by the leader after the one that logged the return', async () => {
+  harness.timeMs = clock.wallMs() - 70_000;
+  harness.failed('web');
+  harness.timeMs = clock.wallMs() - 3_000;
+  harness.alive('web');
+  harness.newEvents();
+  const uptime = async () => ({ runningMs: 10_000 });
+  await new PastAbsences({ ...context, uptime }).receive([absenceOf(50_000, 9_000)], true);
+  expect(harness.newEvents()).toEqual([]);
+});
