@@ -97,7 +97,15 @@ export function decideAbsence(facts: AbsenceFacts): CommandBody | null {
   const { node, nodeId, state, untilAgoMs, evidence } = facts.absence;
   if (untilAgoMs === null || (state !== 'failed' && state !== 'left')) return null;
   if (Object.values(objections).some((applies) => applies(facts))) return null;
-  return { kind: 'node.absence', v: 1, node, nodeId, state, ...timesOf(facts), evidence: evidence as Json };
+  return {
+    kind: 'node.absence',
+    v: 1,
+    node,
+    nodeId,
+    state,
+    ...timesToWrite(facts),
+    evidence: evidence as Json,
+  };
 }
 
 /** A failure that the last start or pause of the agent does not explain. False before anybody was asked. */
@@ -107,10 +115,17 @@ function isUnconfirmed({
   uptimeMs,
 }: Pick<AbsenceFacts, 'absence' | 'answers' | 'uptimeMs'>): boolean {
   if (absence.state === 'left' || answers.length === 0) return false;
-  if (uptimeMs === null) return true;
-  const noticedAfterMs = uptimeMs - (absence.untilAgoMs ?? 0);
-  // An observer that noticed the return much later was cut off, and would have reported a failure in any case.
-  return noticedAfterMs < -transitMs || noticedAfterMs > settleMs;
+  return uptimeMs === null || uptimeMs + transitMs < (absence.untilAgoMs ?? 0);
+}
+
+/** The times of an observer that was cut off are those of the cut. Then only the start of the agent is known. */
+function timesToWrite(facts: AbsenceFacts) {
+  const { absence, exits, uptimeMs, wallMs } = facts;
+  const times = timesOf(facts);
+  if (absence.state === 'left' || uptimeMs === null) return times;
+  const startedMs = timeOf(uptimeMs, wallMs);
+  const wasCutOff = times.returnedMs > startedMs + settleMs && isExitRecorded(exits, absence.observer, times);
+  return wasCutOff ? { goneMs: startedMs, returnedMs: startedMs } : times;
 }
 
 function timesOf({ absence, wallMs }: AbsenceFacts) {

@@ -217,10 +217,14 @@ test('a later restart does not confirm a failure at a time when a leader wrote t
   expect(harness.newEvents()).toEqual([]);
 });
 
-test('a restart long before the observer saw the return does not confirm its report', async () => {
+test('a restart is not written with the times of an observer that was cut off', async () => {
+  harness.timeMs = clock.wallMs() - 30_000;
+  harness.alive('db-1');
+  harness.failed('db-1');
   const uptime = async () => ({ runningMs: 44_000 });
   await new PastAbsences({ ...context, uptime }).receive([absenceOf(56_000, 2_000)], false);
-  expect(harness.newEvents()).toEqual([]);
+  const events = harness.events.filter(({ Cause }) => Cause === 'late');
+  expect(events.map(({ ObservedAt }) => agoOf(ObservedAt))).toEqual([44_000, 44_000]);
 });
 
 test('a failure that an observer noticed late is not written again by the leader after the one that logged the return', async () => {
