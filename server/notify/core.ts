@@ -27,7 +27,7 @@ export interface CoreOptions extends DeliveriesOptions {
 }
 
 /** `reconcile` looks at all problems, so with many of them it pauses between calls, and the leader has time for other work. */
-const pause = { fromProblems: 100, perProblemMs: 0.2, maxMs: 2_000 };
+const pause = { fromProblems: 100, endedWeight: 0.05, perProblemMs: 0.2, maxMs: 2_000 };
 
 /** A receiver that was removed has no routes. Its incidents stay until they end, because it may be configured again. */
 const removedReceiver: Omit<ReceiverInput, 'name'> = {
@@ -122,7 +122,8 @@ export class NotifyCore {
     this.#offset = state.events.last;
     this.#reconciledMs = now.elapsedMs;
     this.#dueMs = dueMs;
-    const pauseMs = Math.min((problems.length - pause.fromProblems) * pause.perProblemMs, pause.maxMs);
+    const count = notified.progress.size + problems.length * pause.endedWeight;
+    const pauseMs = Math.min((count - pause.fromProblems) * pause.perProblemMs, pause.maxMs);
     this.#pausedUntilMs = now.elapsedMs + pauseMs;
   }
 }

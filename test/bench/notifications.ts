@@ -33,7 +33,7 @@ const timeoutMs = 900_000;
 const webhook = new CountingWebhook();
 
 async function set(server: FleetAgent, number: number, Status: string): Promise<void> {
-  const Check = { CheckID: `check-${number}`, Name: 'ping', Status };
+  const Check = { CheckID: `check-${number}`, Name: 'ping', Status, Definition: { StartPeriodMs: 0 } };
   const body = { Node: `host-${number % 500}`, Address: '127.0.0.9', Check };
   const write = () =>
     server.put('/v1/catalog/register', body).then(
@@ -127,7 +127,7 @@ const folder = await mkdtemp(join(tmpdir(), 'rollcall-bench-'));
 const config = join(folder, 'notify.json');
 const notify = {
   receivers: names.map((name) => ({ name, type: 'webhook', url })),
-  routes: [{ receiver: names, match: { node: 'host-*' } }],
+  routes: [{ receiver: names, match: { node: 'host-*' }, delay: '0s' }],
   outage: { min: 100_000 },
 };
 await writeFile(config, JSON.stringify({ notify }));

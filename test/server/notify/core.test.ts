@@ -153,7 +153,8 @@ test('problems that start while too much waits for a receiver are notified toget
   harness.answer = () => ({ kind: 'delivered', detail: '' });
   harness.pass(5 * minuteMs);
   const notified = harness.sent.filter(({ kind }) => kind === 'firing');
-  expect(notified.at(-1)!.total + 10).toBe(500);
+  const totals = new Map(notified.map(({ incident, total }) => [incident, total]));
+  expect([...totals.values()].reduce((sum, total) => sum + total)).toBe(500);
   for (let n = 0; n < 500; n++) harness.set(`web-${n}`, 'passing');
   harness.pass(5_000);
   const ended = harness.sent.filter(({ kind }) => kind.endsWith('resolved'));

@@ -5,7 +5,7 @@ import { repeatNotifyRun, runNotifySeed } from './run-notify.ts';
 test('notifications arrive once, in order and with their end, and none for silenced or dependent problems', async () => {
   const covered: string[] = [];
   // With seed 13, an outage listed a check that had failed again during a silence.
-  for (const seed of [1, 13]) {
+  for (const seed of [1, 5, 13]) {
     const options = { seed, minutes: 1 };
     const { violations, counts } = await runNotifySeed(options);
     expect(violations, `repeat with: ${repeatNotifyRun(options)}`).toEqual([]);
