@@ -17,8 +17,8 @@ import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
 import { alertsMax } from './notification.ts';
 import { type Now, never } from './now.ts';
 import { reconcile } from './reconcile/reconcile.ts';
-import type { Notified, ReceiverInput } from './reconcile/types.ts';
-import { notifiedOf, type Position, RecordChanges } from './records.ts';
+import { type Notified, notifiedOf, type ReceiverInput } from './reconcile/types.ts';
+import { type Position, RecordChanges } from './records.ts';
 import { withCurrentNames } from './renamed-receivers.ts';
 
 export interface CoreOptions extends DeliveriesOptions {

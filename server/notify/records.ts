@@ -15,9 +15,8 @@
  */
 
 import type { NotificationResult, ReceiverStatus } from '../../proto/rpc.ts';
-import { entriesOf, type RecordBatch, type SavedRecords } from '../fsm/tables/notify.ts';
+import type { RecordBatch } from '../fsm/tables/notify.ts';
 import type { Alert, NotificationKind } from './notification.ts';
-import type { Notified } from './reconcile/types.ts';
 
 export interface Position {
   /** The problems were reconciled at this offset of the event log. */
@@ -58,14 +57,6 @@ export interface RecentNotification extends NotificationResult {
 export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'failed'> {
   /** See `ReceiverTraits`. */
   readonly destination: string;
-}
-
-export function notifiedOf(records: SavedRecords): Notified {
-  return {
-    incident: new Map(entriesOf(records, 'incident')),
-    progress: new Map(entriesOf(records, 'progress')),
-    flap: new Map(entriesOf(records, 'flap')),
-  };
 }
 
 /** Well below the limit of a Raft command. */

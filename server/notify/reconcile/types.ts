@@ -2,7 +2,7 @@
 import type { NotifyConfig, Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../../fsm/state.ts';
-import type { Incident } from '../../fsm/tables/notify.ts';
+import { entriesOf, type Incident, type SavedRecords } from '../../fsm/tables/notify.ts';
 import type { Now } from '../now.ts';
 import type { Notice } from '../records.ts';
 import type { Flap } from '../suppression/flapping.ts';
@@ -76,6 +76,14 @@ export interface Notified {
   readonly progress: ReadonlyMap<string, Progress>;
   /** By `RECEIVER/KEY`: only the changes that concern this receiver count as flapping. */
   readonly flap: ReadonlyMap<string, Flap>;
+}
+
+export function notifiedOf(records: SavedRecords): Notified {
+  return {
+    incident: new Map(entriesOf(records, 'incident')),
+    progress: new Map(entriesOf(records, 'progress')),
+    flap: new Map(entriesOf(records, 'flap')),
+  };
 }
 
 export type NewNotice = Omit<Notice, 'sequence'>;

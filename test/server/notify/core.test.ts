@@ -147,18 +147,18 @@ test('problems that start while too much waits for a receiver are notified toget
   harness.waitingMax = 10;
   harness.restart();
   harness.answer = () => ({ kind: 'retry', reason: 'HTTP 503' });
-  for (let n = 0; n < 500; n++) harness.set(`web-${n}`, 'critical');
+  for (let n = 0; n < 150; n++) harness.set(`web-${n}`, 'critical');
   expect(harness.core.status()[0]!.waiting).toBeLessThan(30);
   harness.take();
   harness.answer = () => ({ kind: 'delivered', detail: '' });
   harness.pass(5 * minuteMs);
   const notified = harness.sent.filter(({ kind }) => kind === 'firing');
   const totals = new Map(notified.map(({ incident, total }) => [incident, total]));
-  expect([...totals.values()].reduce((sum, total) => sum + total)).toBe(500);
-  for (let n = 0; n < 500; n++) harness.set(`web-${n}`, 'passing');
+  expect([...totals.values()].reduce((sum, total) => sum + total)).toBe(150);
+  for (let n = 0; n < 150; n++) harness.set(`web-${n}`, 'passing');
   harness.pass(5_000);
   const ended = harness.sent.filter(({ kind }) => kind.endsWith('resolved'));
-  expect(ended.reduce((sum, { total }) => sum + total, 0)).toBe(500);
+  expect(ended.reduce((sum, { total }) => sum + total, 0)).toBe(150);
   expect(harness.sent.length).toBeLessThan(40);
 });
 

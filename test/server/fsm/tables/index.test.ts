@@ -60,6 +60,7 @@ function filled(): FsmHarness {
     receiver: 'ops',
     lane: 'a',
     kind: 'single',
+    scope: '',
     hasEnded: false,
     number: 1,
     notifiedMs: 0,
