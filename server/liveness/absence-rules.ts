@@ -120,11 +120,21 @@ function isUnconfirmed({
 
 /** The times of an observer that was cut off are those of the cut. Then only the start of the agent is known. */
 function timesToWrite(facts: AbsenceFacts) {
-  const { absence, exits, uptimeMs, wallMs } = facts;
+  const { absence, answers, uptimeMs, wallMs } = facts;
   const times = timesOf(facts);
   if (absence.state === 'left' || uptimeMs === null) return times;
   const startedMs = timeOf(uptimeMs, wallMs);
-  const wasCutOff = times.returnedMs > startedMs + settleMs && isExitRecorded(exits, absence.observer, times);
+  const earlyAgoMs = (absence.untilAgoMs ?? 0) + settleMs;
+  const hadLeader = answers.some(
+    ({ server, leaderPeriods }) =>
+      server === absence.node && leaderPeriods.some(({ fromAgoMs }) => fromAgoMs > earlyAgoMs),
+  );
+  const wasSeen = answers.some(
+    ({ server, observation }) =>
+      server !== absence.node && observation?.state === 'alive' && observation.fromAgoMs > earlyAgoMs,
+  );
+  // The node was back among the servers long before the observer noticed it.
+  const wasCutOff = uptimeMs > earlyAgoMs && (hadLeader || wasSeen);
   return wasCutOff ? { goneMs: startedMs, returnedMs: startedMs } : times;
 }
 

@@ -218,11 +218,12 @@ test('a later restart does not confirm a failure at a time when a leader wrote t
 });
 
 test('a restart is not written with the times of an observer that was cut off', async () => {
-  harness.timeMs = clock.wallMs() - 30_000;
-  harness.alive('db-1');
-  harness.failed('db-1');
+  const probe: typeof context.probe = async (...args) => ({
+    ...(await context.probe(...args)),
+    observation: observed('web', { state: 'alive', fromAgoMs: 43_000 }),
+  });
   const uptime = async () => ({ runningMs: 44_000 });
-  await new PastAbsences({ ...context, uptime }).receive([absenceOf(56_000, 2_000)], false);
+  await new PastAbsences({ ...context, probe, uptime }).receive([absenceOf(56_000, 2_000)], false);
   const events = harness.events.filter(({ Cause }) => Cause === 'late');
   expect(events.map(({ ObservedAt }) => agoOf(ObservedAt))).toEqual([44_000, 44_000]);
 });
