@@ -7,7 +7,7 @@ import type { LeaderContext } from './context.ts';
 const firstMs = 5_000;
 
 export function expireProblems(
-  { clock, state, elapsedMs, propose }: LeaderContext,
+  { clock, state, elapsedMs, propose }: Pick<LeaderContext, 'clock' | 'state' | 'elapsedMs' | 'propose'>,
   signal: AbortSignal,
 ): Promise<void> {
   return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {

@@ -29,6 +29,9 @@ export interface CoreOptions extends DeliveriesOptions {
 /** `reconcile` looks at all problems, so with many of them it pauses between calls, and the leader has time for other work. */
 const pause = { fromProblems: 100, endedWeight: 0.05, perProblemMs: 0.2, maxMs: 2_000 };
 
+/** Commands without an event, such as the removal of a silence, are noticed within this time. */
+const pollMs = 1_000;
+
 /** A receiver that was removed has no routes. Its incidents stay until they end, because it may be configured again. */
 const removedReceiver: Omit<ReceiverInput, 'name'> = {
   refreshMs: null,
@@ -46,6 +49,8 @@ export class NotifyCore {
   readonly #changes = new RecordChanges();
   #notified: Notified;
   #offset: number;
+  /** Raft index at the last call of `reconcile`. */
+  #index = 0;
   /** Cluster times of the last call of `reconcile` and of the next one. */
   #reconciledMs = -never;
   #dueMs = 0;
@@ -88,7 +93,9 @@ export class NotifyCore {
 
   /** When `run` or `deliveries.toSend` have something to do, in cluster time. */
   dueMs(now: Now): number {
-    return this.#changes.isEmpty ? Math.min(this.#reconcileMs(), this.deliveries.dueMs(now)) : now.elapsedMs;
+    return this.#changes.isEmpty
+      ? Math.min(this.#reconcileMs(), this.deliveries.dueMs(now), now.elapsedMs + pollMs)
+      : now.elapsedMs;
   }
 
   status(): ReceiverStatus[] {
@@ -100,8 +107,9 @@ export class NotifyCore {
   }
 
   #reconcileMs(): number {
-    const hasChanged = this.#options.state().events.last !== this.#offset;
-    return Math.max(hasChanged ? 0 : this.#dueMs, this.#pausedUntilMs);
+    const { events, index } = this.#options.state();
+    const dueMs = Math.min(this.#dueMs, index === this.#index ? never : this.#reconciledMs + pollMs);
+    return Math.max(events.last === this.#offset ? dueMs : 0, this.#pausedUntilMs);
   }
 
   #reconcile(now: Now): void {
@@ -120,6 +128,7 @@ export class NotifyCore {
     this.#changes.putDifference('flap', before.flap, notified.flap, Object.is);
     this.#notified = notified;
     this.#offset = state.events.last;
+    this.#index = state.index;
     this.#reconciledMs = now.elapsedMs;
     this.#dueMs = dueMs;
     const count = notified.progress.size + problems.length * pause.endedWeight;

@@ -30,13 +30,27 @@ export function targetsOf(routes: readonly RouteConfig[], subject: Subject, seve
     });
 }
 
-/** The first route that names the receiver and applies at this time, in Unix milliseconds. */
+/** What applies to the receiver at this time, in Unix milliseconds: the first route that has it as `receiver`, and every escalation to it. */
+export function activeTargets(targets: readonly Target[], receiver: string, wallMs: number): Target[] {
+  const active = targets.filter(
+    (target) => target.receiver === receiver && isActive(target.route.hours, wallMs),
+  );
+  const direct = active.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
+  return active.filter((target) => target === direct || target.escalatesAfterMs > 0);
+}
+
+/** The one of them that notifies first. */
 export function activeTarget(
   targets: readonly Target[],
   receiver: string,
   wallMs: number,
 ): Target | undefined {
-  return targets.find((target) => target.receiver === receiver && isActive(target.route.hours, wallMs));
+  return activeTargets(targets, receiver, wallMs).sort((a, b) => waitMsOf(a) - waitMsOf(b))[0];
+}
+
+/** How long a problem has to last. */
+export function waitMsOf({ delayMs, escalatesAfterMs }: Target): number {
+  return delayMs + escalatesAfterMs;
 }
 
 /** The values of the fields and labels by which problems are grouped, such as `datacenter=dc1 service=web`. */

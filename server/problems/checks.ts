@@ -64,6 +64,18 @@ function observe(
   }
 }
 
+/** Whether an agent registers a check without its earlier result. After a power cut its row still exists, so there is no `check.added`. */
+export function startsAnew(
+  { state, catalog, timeMs }: ProblemChange,
+  node: string,
+  { id, status }: { readonly id: string; readonly status: string },
+): boolean {
+  if (status === 'passing' || catalog.check(node, id)?.status !== 'passing') return false;
+  const failure = state.problems.get(node)?.get('');
+  const hasReturned = failure !== undefined && timeMs - (failure.ended?.atMs ?? timeMs) <= registerMs;
+  return hasReturned || status === 'pending';
+}
+
 /** Null if the check has passed. */
 export function startOf({ state, catalog }: ProblemChange, node: string, id: string): ProblemRow['start'] {
   const elapsedMs = state.checkStarts.get(node)?.get(id);

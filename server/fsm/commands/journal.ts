@@ -13,6 +13,7 @@ import {
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
+import { startsAnew } from '../../problems/checks.ts';
 import { type ProblemsState, setIn } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
@@ -81,16 +82,19 @@ function applyRecord(change: Change<ProblemsState>, node: string, record: Journa
   const observedMs = observedMsOf(change, record);
   const marks = { Revision: revision, ObservedAt: new Date(observedMs).toISOString() };
   const byAgent: EventMeta = { ...marks, Cause: 'check' };
+  const observedElapsedMs = change.state.elapsedMs - (change.timeMs - observedMs);
+  const startedAgo = (check: string, agoMs: number) =>
+    setIn(change.state.checkStarts, node, check, observedElapsedMs - agoMs);
   switch (record.kind) {
     case 'check.status':
       if (record.sinceRestartMs !== undefined && change.catalog.check(node, record.check) !== undefined) {
-        const agoMs = change.timeMs - observedMs + record.sinceRestartMs;
-        setIn(change.state.checkStarts, node, record.check, change.state.elapsedMs - agoMs);
+        startedAgo(record.check, record.sinceRestartMs);
       }
       applyStatus(change, node, record, { ...marks, Cause: record.cause });
       return;
     case 'check.put':
       if (checkRowError('agent', record.check) !== null) return;
+      if (startsAnew(change, node, record.check)) startedAgo(record.check.id, 0);
       if (keepsRows(change, node))
         putCheck(change, checkInput(change, node, record.check), byAgent, 'ofStatus');
       return;

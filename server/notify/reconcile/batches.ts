@@ -95,7 +95,9 @@ function groupReadyMs({ kind, incident, news }: Batch): number {
   return earliest(news, ({ atMs, target: { route } }) => {
     if (kind === 'single') return atMs;
     if (incident === undefined) return atMs + route.groupWaitMs;
-    return Math.max(atMs, incident.notifiedMs + (kind === 'group' ? route.groupIntervalMs : burstMs));
+    if (kind !== 'group') return Math.max(atMs, incident.notifiedMs + burstMs);
+    // Reminders and acknowledgements that are sent meanwhile must not make it wait longer.
+    return Math.max(atMs, Math.min(atMs, incident.notifiedMs) + route.groupIntervalMs);
   });
 }
 
@@ -166,6 +168,8 @@ function newOutages(pass: Pass, open: readonly Incident[]): string[] {
   );
   if (unknown.length === 0) return [];
   // Nothing is urgent about it, so it waits for the final number.
-  const isGrowing = [...pass.newest.values()].some(({ sinceMs }) => now.wallMs - sinceMs < burstMs);
+  const isGrowing = [...pass.newest.values()].some(
+    ({ sinceMs }) => !pass.hasReached(now.elapsedMs + sinceMs + burstMs - now.wallMs),
+  );
   return isGrowing ? [] : unknown.map(({ scope }) => scope);
 }

@@ -38,6 +38,11 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
   };
 }
 
+/** For a notification that lists the member: once it has shown a warning, becoming critical is news again. */
+export function asListed(member: Member): Member {
+  return member.current === 'warning' ? { ...member, severity: 'warning' } : member;
+}
+
 export function contentOf(kind: NotificationKind, members: readonly Member[]): Content {
   // The title is made from the listed alerts, and must not say that all have recovered if some have not.
   const isHealthy = ({ alert }: Member) => Number(alert.status === 'passing' || alert.status === 'alive');

@@ -2,7 +2,7 @@
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { earliest, never } from '../now.ts';
-import { defaultDelayMs, type Target } from '../routing.ts';
+import { defaultDelayMs, type Target, waitMsOf } from '../routing.ts';
 import { hasParent } from '../suppression/dependencies.ts';
 import type { Membership, Pass } from './pass.ts';
 import type { Due, Progress } from './types.ts';
@@ -146,6 +146,8 @@ export function readyMsOf(pass: Pass, problem: Problem, receiver: string, severi
   if (target === undefined || progress?.suppressedBy !== null) return never;
   if (pass.acknowledgedBy(problem) !== null || notifiedCause(pass, problem, target) !== undefined)
     return never;
+  // Its instances are gone or in maintenance. What is still wrong with them is a problem of its own.
+  if (problem.kind === 'service' && problem.paused !== '') return never;
   const { route, escalatesAfterMs } = target;
   const isCurrent = problem.ended === null && severity === problem.severity;
   // Nobody could have acknowledged a failure that was over before it was notified.
@@ -180,11 +182,10 @@ function delayLeftMs(pass: Pass, problem: Problem, target: Target, severity: Sev
 /** A cause of a service's problem that the receiver gets no later. A route that asks for services gets both. */
 export function notifiedCause(pass: Pass, problem: Problem, target: Target): Problem | undefined {
   if (target.route.match.kind !== undefined) return undefined;
-  const waitMs = ({ delayMs, escalatesAfterMs }: Target) => delayMs + escalatesAfterMs;
   return pass.causes(problem).find((cause) => {
     const isOver = problem.ended !== null;
     const other = pass.target(cause, target.receiver, isOver ? 'critical' : cause.severity);
-    if (other === undefined || waitMs(other) > waitMs(target)) return false;
+    if (other === undefined || waitMsOf(other) > waitMsOf(target)) return false;
     if (isOver || pass.memberships(cause).some(({ incident }) => incident.receiver === target.receiver))
       return true;
     return cause.ended === null && cause.paused === '' && pass.suppression(cause) === null;

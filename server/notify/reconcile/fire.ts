@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import { type Batch, membersMax } from './batches.ts';
-import { alertOf, failingContent, notify } from './content.ts';
+import { alertOf, asListed, failingContent, notify } from './content.ts';
 import type { News } from './due.ts';
 import { groupBy, type Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
@@ -15,7 +15,7 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
   const news = rareFirst(batch.news).slice(0, membersMax - before.length + knownCount);
   const added = news.map((each) => memberOf(pass, receiver, batch, each));
   const keys = new Set(added.map(({ key }) => key));
-  const kept = before.filter(({ key }) => !keys.has(key));
+  const kept = before.filter(({ key }) => !keys.has(key)).map(asListed);
   for (const { key } of kept) keys.add(key);
   const others = restOfOutage(pass, receiver.name, batch, keys)
     .slice(0, Math.max(0, membersMax - keys.size))

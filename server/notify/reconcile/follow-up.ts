@@ -2,8 +2,9 @@
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
+import { activeTargets } from '../routing.ts';
 import { stillFailingText } from '../text/context-text.ts';
-import { alertOf, contentOf, failingContent, noticeOf, notify, shortOutput } from './content.ts';
+import { alertOf, asListed, contentOf, failingContent, noticeOf, notify, shortOutput } from './content.ts';
 import type { Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
 
@@ -161,8 +162,10 @@ function correct(pass: Pass, incident: Incident, failing: readonly Member[]): In
     const { severity, current, flapping, changedMs } = member;
     const hasImproved = severity === 'critical' && current === 'warning';
     if (!hasImproved && !(flapping === 'yes' && severity === current)) return false;
-    if (!needsAttention(pass, member) || !pass.target(problemOf(pass, member), incident.receiver))
-      return false;
+    const problem = problemOf(pass, member);
+    const hasRoute = pass.targets(problem).some(({ receiver }) => receiver === incident.receiver);
+    const isOutsideHours = hasRoute && pass.target(problem, incident.receiver) === undefined;
+    if (!needsAttention(pass, member) || isOutsideHours) return false;
     return pass.hasReached(
       Math.max(changedMs + (hasImproved ? improvedMs : lastingMs), incident.notifiedMs + improvedMs),
     );
@@ -170,7 +173,7 @@ function correct(pass: Pass, incident: Incident, failing: readonly Member[]): In
   const outdated = new Set(failing.filter(isOutdated));
   if (outdated.size === 0) return null;
   const members = incident.members.map((member): Member => {
-    if (!outdated.has(member)) return member;
+    if (!outdated.has(member)) return asListed(member);
     return { ...member, severity: member.current!, flapping: member.flapping === 'no' ? 'no' : 'lasting' };
   });
   const listed = members.filter(({ current }) => current !== null);
@@ -179,11 +182,14 @@ function correct(pass: Pass, incident: Incident, failing: readonly Member[]): In
 
 function repeat(pass: Pass, incident: Incident, failing: readonly Member[]): Incident | null {
   const intervalMs = earliest(failing, (member) => {
-    const repeatMs = pass.target(problemOf(pass, member), incident.receiver)?.route.repeatMs ?? null;
-    return repeatMs !== null && needsAttention(pass, member) ? repeatMs : never;
+    if (!needsAttention(pass, member)) return never;
+    const targets = activeTargets(pass.targets(problemOf(pass, member)), incident.receiver, pass.now.wallMs);
+    const direct = targets.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
+    const first = pass.target(problemOf(pass, member), incident.receiver);
+    return Math.min(direct?.route.repeatMs ?? never, first?.route.repeatMs ?? never);
   });
   if (!pass.hasReached(incident.notifiedMs + intervalMs)) return null;
-  const listed = failing.map((member) =>
+  const listed = failing.map(asListed).map((member) =>
     needsAttention(pass, member)
       ? {
           ...member,
@@ -191,7 +197,12 @@ function repeat(pass: Pass, incident: Incident, failing: readonly Member[]): Inc
         }
       : member,
   );
-  return notify(pass, incident, { ...failingContent(pass, incident, listed), kind: 'repeat' });
+  const members = incident.members.map(asListed);
+  return notify(
+    pass,
+    { ...incident, members },
+    { ...failingContent(pass, incident, listed), kind: 'repeat' },
+  );
 }
 
 /** At each multiple of `refreshMs` after the newest notification, and in the first call of a leader. */

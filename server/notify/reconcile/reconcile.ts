@@ -3,6 +3,7 @@
  * It is a pure function. No route, deadline or acknowledgement is kept from an earlier call, so none can be out of date.
  */
 import type { Incident } from '../../fsm/tables/notify.ts';
+import { earliest, never } from '../now.ts';
 import { batchesOf } from './batches.ts';
 import { findNews, progressOf } from './due.ts';
 import { fire } from './fire.ts';
@@ -10,15 +11,13 @@ import { followUp, withCurrentState } from './follow-up.ts';
 import { groupBy, membershipsOf, Pass } from './pass.ts';
 import type { Notified, ReceiverInput, Reconciled, ReconcileInput } from './types.ts';
 
-/** Silences, hours of routes and paused problems end without an event. */
-const recheckMs = 5_000;
-const startingRecheckMs = 1_000;
+const minuteMs = 60_000;
+/** While a receiver has a queue, an answer can let further notifications follow. */
+const sendingMs = 1_000;
 
 export function reconcile(input: ReconcileInput, before: Notified): Reconciled {
   const pass = new Pass(input, before);
   for (const problem of pass.problems.values()) {
-    if (problem.isStarting && problem.ended === null && problem.paused === '')
-      pass.hasReached(input.now.elapsedMs + startingRecheckMs);
     const progress = progressOf(pass, problem);
     if (progress !== null) pass.progress.set(problem.id, progress);
   }
@@ -32,8 +31,25 @@ export function reconcile(input: ReconcileInput, before: Notified): Reconciled {
   }
   const incident = new Map(incidents.map((each) => [`${each.receiver}/${each.id}`, each]));
   // A problem that was notified just now may have ended already.
-  const dueMs = Math.min(pass.dueMs, input.now.elapsedMs + (notices.length > 0 ? 0 : recheckMs));
+  const dueMs = Math.min(pass.dueMs, input.now.elapsedMs + (notices.length > 0 ? 0 : unchangedMs(pass)));
   return { notified: { incident, progress, flap }, notices, refreshes, dueMs };
+}
+
+/** Milliseconds until a silence or a start period ends, or hours of routes can change. None of these changes the state. */
+function unchangedMs(pass: Pass): number {
+  const { now, state, receivers } = pass.input;
+  const isSending = pass.refreshes.length > 0 || receivers.some(({ outbox }) => outbox.count > 0);
+  // Start periods are given by the clock of the newest command.
+  const stateWallMs = state.events.timeMs + now.elapsedMs - state.elapsedMs;
+  const suppressedMs = earliest([...pass.progress.keys()], (id) => {
+    const problem = pass.problems.get(id)!;
+    const startingMs = (problem.startPeriodUntilMs ?? never) - stateWallMs;
+    return Math.min(
+      startingMs > 0 ? startingMs : never,
+      (pass.suppression(problem)?.untilMs ?? never) - now.wallMs,
+    );
+  });
+  return Math.min(suppressedMs, isSending ? sendingMs : minuteMs - (now.wallMs % minuteMs));
 }
 
 function reconcileReceiver(pass: Pass, receiver: ReceiverInput, before: readonly Incident[]): Incident[] {

@@ -14,6 +14,8 @@ export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent';
   /** For people, such as `consequence of the failure of node router-1`. */
   readonly reason: string;
+  /** End of a silence, Unix milliseconds. */
+  readonly untilMs?: number;
   /** The failure at the root, and whether a silence or maintenance applies to it. */
   readonly parent?: { readonly name: string; readonly node: string; readonly isSilenced: boolean };
 }
@@ -52,7 +54,9 @@ export function acknowledgedBy(
   if (acknowledgements.size === 0) return null;
   const flapping = memberships.filter(
     ({ member }) =>
-      member.flapping !== 'no' && (member.severity === 'critical' || problem.severity === 'warning'),
+      member.flapping !== 'no' &&
+      member.isAcknowledged &&
+      (member.severity === 'critical' || problem.severity === 'warning'),
   );
   const fromOffset = Math.min(
     problem.severityOffset,

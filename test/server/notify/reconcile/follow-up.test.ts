@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { acknowledge } from '../commands.ts';
-import { Scenario } from '../scenario.ts';
+import { Scenario, settingsOf } from '../scenario.ts';
 
 const critical = 'ops [Critical] disk on web';
 const reminder = 'ops [Still critical] disk on web';
@@ -125,4 +125,42 @@ test('a group with a retired host is not called recovered', () => {
   const { title, text } = run.render(run.sent[1]!);
   expect(title).toMatch(/^\[Ended after/);
   expect(text).toMatch(/Retired.*node db.*\n.*Recovered.*node web/);
+});
+
+test('reminders do not keep a new problem out of its group', () => {
+  const run = new Scenario({ receiver: 'ops', group: 'datacenter', group_interval: '2m', repeat: '1m' });
+  run.disk('critical', 10);
+  run.set('db', 'critical');
+  run.seconds(130);
+  expect(run.sent.filter(({ kind }) => kind === 'firing')).toMatchObject([{ total: 1 }, { total: 2 }]);
+});
+
+test('after a reminder that showed a warning, the return to critical is notified', () => {
+  const run = new Scenario({ receiver: 'ops', repeat: '1m' });
+  run.disk('critical', 60);
+  run.disk('warning', 10);
+  run.disk('critical', 10);
+  expect(run.sent.map(({ kind, severity }) => `${kind} ${severity}`)).toEqual([
+    'firing critical',
+    'repeat warning',
+    'firing critical',
+  ]);
+});
+
+test('the acknowledgement of a warning ends although the check was flapping as critical before', () => {
+  const run = new Scenario({ receiver: 'ops', match: { severity: 'critical' }, repeat: '1m' });
+  for (let n = 0; n < 4; n++) for (const status of ['critical', 'warning'] as const) run.disk(status, 10);
+  run.write(acknowledge(disk));
+  run.seconds(10);
+  run.disk('critical', 200);
+  expect(run.titles()).toContain(reminder);
+});
+
+test('a receiver that has lost its route learns that a flapping check keeps failing', () => {
+  const run = new Scenario({ receiver: 'ops' });
+  for (let n = 0; n < 4; n++) for (const status of ['critical', 'passing'] as const) run.disk(status, 10);
+  run.restart(settingsOf({ receiver: 'boss' }));
+  run.take();
+  run.disk('critical', 200);
+  expect(run.titles()).toContain(critical);
 });
