@@ -32,9 +32,13 @@ const longRounds = [
   'web-page',
 ].map((name) => `test/e2e/${name}.test.ts`);
 /** Other slow files, which also run only in CI. */
-const longSuites = ['agent/quiet', 'interop/gossip', 'interop/services', 'mutants/mutants'].map(
-  (name) => `test/${name}.test.ts`,
-);
+const longSuites = [
+  'agent/quiet',
+  'interop/gossip',
+  'interop/nomad',
+  'interop/services',
+  'mutants/mutants',
+].map((name) => `test/${name}.test.ts`);
 
 export default defineConfig({
   test: {

@@ -23,12 +23,23 @@ export async function agentSelf(context: HttpContext): Promise<AgentSelf> {
       Server: facts.server,
       Version: consulVersion,
     },
-    // `consul debug` requires `EnableDebug`. False: this agent has no profiles of Go.
-    DebugConfig: { EnableDebug: false, ...withoutSecrets(context.config()) },
+    DebugConfig: { ...consulDebugFields(context.config()), ...withoutSecrets(context.config()) },
     Coord: coordinate && shapeCoordinate(coordinate),
     Member: shapeMember(membership.self()),
     Stats: await stats(context),
     Meta: facts.nodeMeta,
+  };
+}
+
+/** `consul debug` requires `EnableDebug`, and Nomad 1.11 reads the others. There are no profiles of Go, no gRPC port and no service mesh. */
+function consulDebugFields({ ports, dnsHosts }: AgentConfig) {
+  const addresses = ports.dns === -1 ? [] : dnsHosts.map((host) => formatAddress({ host, port: ports.dns }));
+  return {
+    EnableDebug: false,
+    DNSPort: ports.dns,
+    DNSAddrs: ['tcp', 'udp'].flatMap((protocol) => addresses.map((address) => `${protocol}://${address}`)),
+    GRPCPort: -1,
+    ConnectEnabled: false,
   };
 }
 

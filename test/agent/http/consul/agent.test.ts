@@ -8,7 +8,14 @@ test('self has the keys that clients read, and all statistics are strings', asyn
   const self = (await api.request('/v1/agent/self')).json() as Record<string, never>;
   expect(self).toMatchObject({
     Config: { Datacenter: 'dc1', NodeName: 'client1', NodeID: 'id-client1', Server: false },
-    DebugConfig: { EnableDebug: false, nodeName: 'client1' },
+    DebugConfig: {
+      EnableDebug: false,
+      DNSPort: 8600,
+      DNSAddrs: ['tcp://127.0.0.1:8600', 'udp://127.0.0.1:8600'],
+      GRPCPort: -1,
+      ConnectEnabled: false,
+      nodeName: 'client1',
+    },
     Member: { Name: 'client1', Status: 1 },
     Stats: { raft: { state: 'Follower', term: '3' }, agent: { checks: '0' } },
     Meta: { env: 'test' },

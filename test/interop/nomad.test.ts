@@ -1,0 +1,156 @@
+/** Nomad 1.11.3 runs jobs with rollcall in the place of Consul, while a webhook counts the notifications. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type TestAgent, TestFleet, until } from '../e2e/agents.ts';
+import { CountingWebhook } from '../e2e/counting-webhook.ts';
+import { describeWithPeers } from '../peers.ts';
+import { NomadProcess } from './nomad-process.ts';
+
+interface Deployment {
+  readonly ID: string;
+  readonly JobVersion: number;
+  readonly Status: string;
+  readonly TaskGroups: { readonly app: { readonly HealthyAllocs: number } };
+}
+
+const httpCheck = `check {
+  name = "ready"
+  type = "http"
+  path = "/"
+  interval = "1s"
+  timeout = "10s"
+}`;
+const scriptCheck = `check {
+  name = "script"
+  type = "script"
+  command = "/bin/true"
+  interval = "2s"
+  timeout = "10s"
+}`;
+
+function jobOf(name: string, count: number, script: string, checks: readonly string[]): string {
+  return `job "${name}" {
+    group "app" {
+      count = ${count}
+      network {
+        port "http" {}
+      }
+      update {
+        canary = 1
+        min_healthy_time = "1s"
+      }
+      restart {
+        attempts = 100
+        delay = "2s"
+      }
+      task "main" {
+        driver = "raw_exec"
+        config {
+          command = "${process.execPath}"
+          args = ["-e", "${script}"]
+        }
+        service {
+          name = "${name}"
+          port = "http"
+          ${checks.join('\n')}
+        }
+      }
+    }
+  }`;
+}
+
+/** Two instances that need three seconds to listen. */
+function shopJob(version: number): string {
+  const server = `http.createServer((_, response) => response.end('${version}'))`;
+  const listen = `${server}.listen(process.env.NOMAD_PORT_http, process.env.NOMAD_IP_http)`;
+  return jobOf('shop', 2, `setTimeout(() => ${listen}, 3000)`, [httpCheck, scriptCheck]);
+}
+
+describeWithPeers('Nomad', ['nomad'], () => {
+  const webhook = new CountingWebhook();
+  let fleet: TestFleet;
+  let agent: TestAgent;
+  let nomad: NomadProcess;
+
+  beforeAll(async () => {
+    fleet = await TestFleet.create();
+    const url = await webhook.start();
+    const receivers = ['default', 'delayed'].map((name) => ({ name, type: 'webhook', url }));
+    const routes = [{ receiver: 'default' }, { receiver: 'delayed', delay: '30s' }];
+    const config = join(fleet.folder, 'notify.json');
+    await writeFile(config, JSON.stringify({ notify: { receivers, routes } }));
+    [agent] = (await fleet.startServers(1, ['--config', config])) as [TestAgent];
+    nomad = await NomadProcess.start(fleet.folder, agent.ports.http);
+  });
+
+  afterAll(async () => {
+    await nomad?.stop();
+    await fleet.stop();
+    webhook.stop();
+  });
+
+  const instances = (query: string, count: number) =>
+    fleet.until(
+      `${count} instances of ${query}`,
+      async () => (await agent.get<unknown[]>(`/v1/health/service/${query}`))?.length === count,
+    );
+  const deployment = (version: number, isReached: (found: Deployment) => boolean) =>
+    until(`deployment of version ${version}`, async () => {
+      const found = await nomad.call<Deployment | null>('GET', 'job/shop/deployment');
+      return found?.JobVersion === version && isReached(found) && found;
+    });
+  const restarts = async (job: string) =>
+    Math.max(...(await nomad.allocations(job)).map(({ TaskStates }) => TaskStates?.main?.Restarts ?? 0));
+
+  async function deployRestartAndStop(): Promise<void> {
+    await nomad.run(shopJob(0));
+    await deployment(0, ({ Status }) => Status === 'successful');
+    await instances('shop?passing', 2);
+
+    await nomad.run(shopJob(1));
+    const { ID } = await deployment(1, ({ TaskGroups }) => TaskGroups.app.HealthyAllocs === 1);
+    await instances('shop?passing', 3);
+    await nomad.call('POST', `deployment/promote/${ID}`, { DeploymentID: ID, All: true });
+    await deployment(1, ({ Status }) => Status === 'successful');
+    await instances('shop', 2);
+
+    const running = (await nomad.allocations('shop')).filter(
+      ({ ClientStatus }) => ClientStatus === 'running',
+    );
+    await Promise.all([
+      instances('shop?passing', 0),
+      ...running.map((each) => nomad.call('POST', `client/allocation/${each.ID}/restart`, {})),
+    ]);
+    await instances('shop?passing', 2);
+
+    await nomad.call('DELETE', 'job/shop');
+    await instances('shop', 0);
+  }
+
+  test('Nomad finds the DNS port, and that there is no service mesh', async () => {
+    const [node] = await nomad.call<Array<{ ID: string }>>('GET', 'nodes');
+    expect(await nomad.call('GET', `node/${node!.ID}`)).toMatchObject({
+      Attributes: { 'consul.dns.port': `${agent.ports.dns}`, 'consul.grpc': '-1', 'consul.connect': 'false' },
+    });
+  });
+
+  // Both jobs run at the same time, because the crash loop is notified only after the start period of one minute.
+  test('a crash loop is one notification, and a deployment, a canary, a restart and a stop are none', async () => {
+    await nomad.run(jobOf('broken', 1, 'setTimeout(() => process.exit(1), 15000)', [httpCheck]));
+    await deployRestartAndStop();
+    await until('the crash loop is notified', () => webhook.histories('delayed').size > 0);
+    const before = await restarts('broken');
+    await until('it crashes again', async () => (await restarts('broken')) > before);
+    await instances('broken', 0);
+    await instances('broken', 1);
+
+    const received = [...webhook.accepted.values()].map(
+      ({ Receiver, Kind, Title }) => `${Receiver} ${Kind} ${Title}`,
+    );
+    expect(received.sort()).toEqual([
+      'default firing [Critical] ready (broken) on server-1',
+      'delayed firing [Critical] ready (broken) on server-1',
+    ]);
+  });
+});
