@@ -11,6 +11,8 @@ export interface Mutant {
   readonly faults?: readonly SystemFaultKind[];
   /** Simulates notifications. */
   readonly notify?: true;
+  /** Compares the notifications of random histories with the model. */
+  readonly history?: true;
   /** Path of the test file that must fail. Nothing is simulated then. */
   readonly test?: string;
   readonly file: string;

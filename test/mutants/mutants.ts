@@ -1,5 +1,6 @@
 import { accessMutants } from './access-mutants.ts';
 import { coreMutants } from './core-mutants.ts';
+import { historyMutants } from './history-mutants.ts';
 import { livenessMutants } from './liveness-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { notifyMutants } from './notify-mutants.ts';
@@ -13,6 +14,7 @@ export const mutants: readonly Mutant[] = [
   ...pastMutants,
   ...systemMutants,
   ...notifyMutants,
+  ...historyMutants,
   ...accessMutants,
   ...livenessMutants,
 ];

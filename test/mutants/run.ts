@@ -8,6 +8,7 @@ import { mutants } from './mutants.ts';
 import { MutantTree } from './tree.ts';
 
 const seedsMax = 100;
+const historiesMax = 1_000;
 const minutes = 0.5;
 
 const names = process.argv.slice(2);
@@ -27,6 +28,10 @@ process.exitCode = missed === 0 ? 0 : 1;
 
 async function find(mutant: Mutant): Promise<string | null> {
   if (mutant.test !== undefined) return failedTest(process.cwd(), mutant, mutant.test);
-  const detection = await tree.detect(mutant, { first: 1, count: seedsMax, minutes });
+  const detection = await tree.detect(mutant, {
+    first: 1,
+    count: mutant.history ? historiesMax : seedsMax,
+    minutes,
+  });
   return detection && `${detection.seed} | ${detection.rule}`;
 }

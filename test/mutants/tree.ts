@@ -57,7 +57,7 @@ export class MutantTree {
         `${first}`,
         `${count}`,
         `${minutes}`,
-        mutant?.notify ? 'notify' : (mutant?.faults?.join() ?? ''),
+        mutant?.history ? 'history' : mutant?.notify ? 'notify' : (mutant?.faults?.join() ?? ''),
       ];
       const result = await execa('node', args, { cwd: this.#path, timeout: timeoutMs, reject: false });
       if (result.timedOut) return { seed: first, rule: 'liveness', text: 'the simulation does not end' };

@@ -1,6 +1,8 @@
 /** Runs one seed of any of the simulations and describes the result as text, for `run.ts` and its workers. */
 
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
+import { randomHistory } from './histories/random-history.ts';
+import { runHistory, timelineOf } from './histories/run-history.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatServerRun, runServerSeed } from './servers/run-servers.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
@@ -8,6 +10,7 @@ import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/
 export interface SeedOptions {
   readonly gossip: boolean;
   readonly notify: boolean;
+  readonly history: boolean;
   readonly nodes: number;
   readonly minutes: number;
   /** Servers only; see `ServerRunOptions`. */
@@ -31,6 +34,7 @@ export interface SeedResult {
 }
 
 export async function runSeed(seed: string, options: SeedOptions): Promise<SeedResult> {
+  if (options.history) return await runRandomHistory(seed, options);
   if (options.notify) return await runNotify(seed, options);
   if (options.system !== undefined) return await runSystem(seed, options);
   return options.gossip ? runGossip(seed, options) : await runServers(seed, options);
@@ -56,6 +60,18 @@ async function runNotify(seed: string, { minutes }: SeedOptions): Promise<SeedRe
   };
 }
 
+async function runRandomHistory(seed: string, { minutes }: SeedOptions): Promise<SeedResult> {
+  const history = randomHistory(seed, minutes * 60);
+  const { violations, messages } = await runHistory(history);
+  return {
+    seed,
+    failures: violations.map(({ rule, text }) => `${rule}: ${text}`),
+    timeline: violations.length === 0 ? [] : timelineOf(history, messages),
+    summary: `${history.steps.length} steps, ${messages.length} notifications`,
+    repeat: `npm run sim -- --history --seed ${seed} --minutes ${minutes}`,
+  };
+}
+
 async function runSystem(seed: string, { minutes, agents, system }: SeedOptions): Promise<SeedResult> {
   const options = { seed, minutes, ...system, ...(agents !== undefined && { agents }) };
   const { violations, timeline, counts, traceHash } = await runSystemSeed(options);
@@ -72,7 +88,7 @@ async function runSystem(seed: string, { minutes, agents, system }: SeedOptions)
 
 async function runServers(
   seed: string,
-  { gossip: _, notify: __, ...rest }: SeedOptions,
+  { gossip: _, notify: __, history: ___, ...rest }: SeedOptions,
 ): Promise<SeedResult> {
   const options = { seed, ...rest };
   const { violations, timeline, counts, traceHash, configuration } = await runServerSeed(options);

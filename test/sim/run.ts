@@ -12,11 +12,12 @@ npm run sim -- [OPTIONS]            servers with simplified agents, clients and 
 npm run sim -- --gossip [OPTIONS]   the gossip of many members
 npm run sim -- --system [OPTIONS]   whole agents and servers
 npm run sim -- --notify [OPTIONS]   notifications of three servers
+npm run sim -- --history [OPTIONS]  who is notified of what, compared with a model
 
 --seed SEED         default: random
 --seeds COUNT       runs COUNT seeds, starting with the number SEED
 --workers COUNT     seeds at the same time; default: the number of processors
---minutes MINUTES   virtual time with faults; default 1, with --gossip 2
+--minutes MINUTES   virtual time with faults; default 1, with --gossip 2, with --history 10
 --nodes COUNT       servers, default 5; with --gossip members, default 50
 --agents COUNT      agents that are not servers
 --faults KIND,…     only with --system: ${systemFaultKinds.join(', ')}
@@ -40,13 +41,14 @@ async function main(): Promise<void> {
     console.log(usage);
     return;
   }
-  const { gossip, system, notify, 'early-batch': earlyBatch } = values;
+  const { gossip, system, notify, history, 'early-batch': earlyBatch } = values;
   const count = integer('seeds', values.seeds, 1);
   const options: SeedOptions = {
     gossip,
     notify,
+    history,
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
-    minutes: positive('minutes', values.minutes ?? (gossip ? '2' : '1')),
+    minutes: positive('minutes', values.minutes ?? (gossip ? '2' : history ? '10' : '1')),
     ...(values.agents !== undefined && { agents: integer('agents', values.agents, 1) }),
     ...(values.transitions !== undefined && {
       transitionsPerSecond: positive('transitions', values.transitions),
@@ -62,7 +64,7 @@ async function main(): Promise<void> {
       },
     }),
   };
-  const servers = notify ? 'notifications' : 'servers';
+  const servers = notify || history ? 'notifications' : 'servers';
   const simulated = system ? 'whole agents and servers' : gossip ? 'gossip' : servers;
   console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
   if (count === 1) {
@@ -96,6 +98,7 @@ function parseOptions() {
         gossip: flag,
         system: flag,
         notify: flag,
+        history: flag,
         seed: { type: 'string', default: String(Date.now() % 1_000_000) },
         seeds: { type: 'string', default: '1' },
         workers: { type: 'string', default: String(availableParallelism()) },

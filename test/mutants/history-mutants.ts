@@ -1,0 +1,42 @@
+/** Bugs in the decision who is notified of what. rollcall has had each of them. */
+import type { Mutant } from './mutant.ts';
+
+const bugs: readonly Mutant[] = [
+  {
+    name: 'first-route-kept',
+    bug: 'a warning that becomes critical keeps the route of the warning',
+    file: 'server/notify/reconcile/due.ts',
+    from: '  const target = pass.target(problem, receiver, severity);',
+    to: "  const target = (problem.failingMs > problem.criticalMs && pass.target(problem, receiver, 'warning')) || pass.target(problem, receiver, severity);",
+  },
+  {
+    name: 'acknowledgement-outlives-warning',
+    bug: 'the acknowledgement of a warning still applies when it is critical',
+    file: 'server/problems/lifecycle.ts',
+    from: " || (isCritical && row.status === 'warning')",
+    to: '',
+  },
+  {
+    name: 'flapping-hides-failure',
+    bug: 'a flapping check that fails for good is not notified as failing',
+    file: 'server/notify/reconcile/follow-up.ts',
+    from: " && !(flapping === 'yes' && severity === current)",
+    to: '',
+  },
+  {
+    name: 'flapping-stops-repeats',
+    bug: 'a flapping check gets no reminders',
+    file: 'server/notify/reconcile/follow-up.ts',
+    from: 'if (!needsAttention(pass, member)) return never;',
+    to: "if (!needsAttention(pass, member) || member.flapping !== 'no') return never;",
+  },
+  {
+    name: 'no-start-period',
+    bug: 'a healthy deployment is notified',
+    file: 'server/notify/suppression/suppression.ts',
+    from: 'if (problem.isStarting) return starting;',
+    to: '',
+  },
+];
+
+export const historyMutants = bugs.map((bug): Mutant => ({ ...bug, history: true }));

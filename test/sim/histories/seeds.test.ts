@@ -1,0 +1,24 @@
+/** Some random histories. `npm run sim -- --history --seed 1 --seeds 10000` runs more. */
+import { expect, test } from 'vitest';
+import { randomHistory } from './random-history.ts';
+import { runHistory } from './run-history.ts';
+
+test('receivers are told what is wrong in random histories, and nothing else', async () => {
+  const kinds = new Set<string>();
+  for (let seed = 1; seed <= 200; seed++) {
+    const { violations, messages } = await runHistory(randomHistory(seed, 600));
+    expect(violations, `repeat with: npm run sim -- --history --seed ${seed}`).toEqual([]);
+    for (const { kind } of messages) kinds.add(kind);
+  }
+  expect([...kinds]).toEqual(
+    expect.arrayContaining([
+      'firing',
+      'repeat',
+      'acknowledged',
+      'flapping',
+      'steady',
+      'partly_resolved',
+      'resolved',
+    ]),
+  );
+});
