@@ -59,6 +59,8 @@ export const nodeExitsTable = defineTable({
 
 /** Observers can notice the same failure this far apart, in milliseconds. */
 const spreadMs = 6_000;
+/** An exit is verified at most this long before it is written. One that is written later after a return is a new one. */
+const verifiedMs = 3_000;
 /** Number of exits per node whose times are stored. */
 const endsMax = 16;
 
@@ -70,7 +72,7 @@ export function isExitRecorded(
 ): boolean {
   const { endedMs = [], lastAbsence } = nodeExits.get(node) ?? {};
   if (lastAbsence !== undefined && lastAbsence[0] <= goneMs && goneMs <= lastAbsence[1]) return true;
-  return endedMs.some((timeMs) => timeMs >= goneMs - spreadMs && timeMs <= returnedMs + spreadMs);
+  return endedMs.some((timeMs) => timeMs >= goneMs - spreadMs && timeMs <= returnedMs + verifiedMs);
 }
 
 /** Stores how the node failed or left. `timeMs` is in Unix milliseconds. */

@@ -238,3 +238,14 @@ test('a failure that an observer noticed late is not written again by the leader
   await new PastAbsences({ ...context, uptime }).receive([absenceOf(50_000, 9_000)], true);
   expect(harness.newEvents()).toEqual([]);
 });
+
+test('an exit five seconds after a return does not hide the absence before it', async () => {
+  harness.timeMs = clock.wallMs() - 3_000;
+  const leaderlessSinceMs = clock.wallMs() - 40_000;
+  harness.commit({ kind: 'leader.elected', v: 1, node: 's2', nodeId: 'id-s2', term: 2, leaderlessSinceMs });
+  harness.failed('web');
+  harness.alive('web');
+  harness.newEvents();
+  await new PastAbsences(context).receive([absenceOf(32_000, 8_000)], true);
+  expect(harness.newEvents()).toHaveLength(2);
+});
