@@ -21,8 +21,6 @@ export interface AbsenceFacts {
   readonly row: NodeRow | undefined;
   readonly exits: NodeExitsState;
   readonly leaderless: ClusterState['leaderless'];
-  /** The row was failed or left when this server became leader. */
-  readonly wasAbsent: boolean;
   /** Since this server started, since it became leader, and since the last command of an earlier leader. */
   readonly runningMs: number;
   readonly leadingMs: number;
@@ -40,6 +38,8 @@ const settleMs = 10_000;
 const recordMs = 5_000;
 /** Time for an agent that has returned to refute a suspicion, which may end meanwhile. */
 const refuteMs = 2_000;
+/** Time for gossip to tell every connected member of a return. */
+const noticeMs = 5_000;
 /** Ages that come from different hosts may differ by this. */
 const transitMs = 500;
 /** Time for an earlier leader to accept reports. Short-lived leaders may not have received them. */
@@ -49,8 +49,7 @@ const reportMs = 60_000;
 const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
   'it is about another node, or one that is absent now': ({ absence, row }) =>
     row?.id !== absence.nodeId || row.state !== 'alive',
-  'the log has it': (facts) =>
-    facts.wasAbsent || isExitRecorded(facts.exits, facts.absence.node, timesOf(facts)),
+  'the log has it': (facts) => isExitRecorded(facts.exits, facts.absence.node, timesOf(facts)),
   'the agent ran all the time, so the observer was cut off from it': ({ absence, uptimeMs }) =>
     uptimeMs !== null && uptimeMs > absence.fromAgoMs + refuteMs,
   'this server led at that time': (facts) =>
@@ -124,7 +123,7 @@ function timesToWrite(facts: AbsenceFacts) {
   const times = timesOf(facts);
   if (absence.state === 'left' || uptimeMs === null) return times;
   const startedMs = timeOf(uptimeMs, wallMs);
-  const earlyAgoMs = (absence.untilAgoMs ?? 0) + settleMs;
+  const earlyAgoMs = (absence.untilAgoMs ?? 0) + noticeMs;
   const hadLeader = answers.some(
     ({ server, leaderPeriods }) =>
       server === absence.node && leaderPeriods.some(({ fromAgoMs }) => fromAgoMs > earlyAgoMs),

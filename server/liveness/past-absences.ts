@@ -13,16 +13,13 @@ export class PastAbsences {
   readonly #sinceMs: number;
   /** Unix milliseconds of the last command of an earlier leader. */
   readonly #earlierLeaderMs: number;
-  /** Nodes that were failed or left at the start of the term. */
-  readonly #absent: ReadonlySet<string>;
 
   /** Made at the start of a term. */
   constructor(context: LivenessContext) {
-    const { events, catalog } = context.state();
+    const { events } = context.state();
     this.#context = context;
     this.#sinceMs = context.clock.nowMs();
     this.#earlierLeaderMs = events.timeMs;
-    this.#absent = new Set(catalog.nodes().flatMap(({ name, state }) => (state === 'alive' ? [] : [name])));
   }
 
   /** Resolves when all new absences are in the log. Rejects when the agent or too many servers do not answer, or this one is no longer the leader. */
@@ -74,7 +71,6 @@ export class PastAbsences {
       row: state().catalog.node(absence.node),
       exits: state(),
       leaderless: state().leaderless,
-      wasAbsent: this.#absent.has(absence.node),
       runningMs: clock.nowMs() - startedMs,
       leadingMs: clock.nowMs() - this.#sinceMs,
       earlierLeaderAgoMs: wallMs - this.#earlierLeaderMs,

@@ -110,6 +110,7 @@ test('a failure that is in the log is not written again when this server learned
   harness.failed('web');
   await clock.settleFor(50_000);
   absences = new PastAbsences(context);
+  harness.timeMs = clock.wallMs();
   harness.alive('web');
   harness.newEvents();
   await absences.receive([absenceOf(30_000, 10_000)], true);
