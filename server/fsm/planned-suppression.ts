@@ -13,8 +13,9 @@ export interface PlannedSuppression {
   readonly untilMs?: number;
 }
 
-/** A node or a check. `name` is that of the check. */
-export type Named = Pick<Target, 'node' | 'service' | 'check' | 'labels'> & { readonly name: string };
+/** A node or a check. `name` is that of the check. The optional fields are for one that the catalog no longer has. */
+export type Named = Pick<Target, 'node' | 'service' | 'check' | 'labels'> &
+  Partial<Pick<Target, 'serviceName' | 'tags'>> & { readonly name: string; readonly datacenter?: string };
 
 /** Not for the state machine, because it uses time zone data. `nowMs` is in Unix milliseconds. */
 export function plannedOf(state: Readonly<State>, alert: Named, nowMs: number): PlannedSuppression | null {
@@ -79,11 +80,11 @@ export function targetOf({ catalog }: Readonly<State>, alert: Named): Target {
   return {
     node: alert.node,
     service: alert.service,
-    serviceName: service?.name ?? '',
+    serviceName: service?.name ?? alert.serviceName ?? '',
     check: alert.check,
     checkName: alert.name,
-    tags: service?.tags ?? [],
-    labels: { datacenter: catalog.node(alert.node)?.datacenter ?? '', ...alert.labels },
+    tags: service?.tags ?? alert.tags ?? [],
+    labels: { datacenter: catalog.node(alert.node)?.datacenter ?? alert.datacenter ?? '', ...alert.labels },
   };
 }
 

@@ -20,11 +20,6 @@ export function isActive(hours: RouteHours | null, wallMs: number): boolean {
   return hours === null || periodAt(hours, wallMs).active;
 }
 
-/** The first time after `wallMs` at which `isActive` changes; null if it never does. */
-export function nextChangeMs(hours: RouteHours | null, wallMs: number): number | null {
-  return hours === null ? null : periodAt(hours, wallMs).untilMs;
-}
-
 function periodAt(hours: RouteHours, wallMs: number): Period {
   const last = lastPeriods.get(hours);
   if (last !== undefined && last.fromMs <= wallMs && wallMs < (last.untilMs ?? Infinity)) return last;

@@ -16,6 +16,7 @@ import {
   type ProblemChange,
   pause,
   put,
+  restarted,
 } from './lifecycle.ts';
 import { deleteIn, type ProblemRow, rowsOf, setIn } from './state.ts';
 import { subjectOf } from './subject.ts';
@@ -103,8 +104,7 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
 
 /** A start period that a shutdown has interrupted begins again. */
 function afterReturn(row: ProblemRow, { elapsedMs }: Moment): ProblemRow {
-  if (row.paused !== 'left' || row.start === null || !isStarting(row)) return row;
-  return { ...row, start: { ...row.start, elapsedMs } };
+  return row.paused === 'left' && isStarting(row) ? restarted(row, elapsedMs) : row;
 }
 
 /** For `check.removed` and `service.deregistered`. */

@@ -2,6 +2,7 @@
 import type { ApplyResult } from '../fsm/outcome.ts';
 import { end, momentOf, type ProblemChange } from './lifecycle.ts';
 import { reportMissing } from './nodes.ts';
+import { isWaitingForChecks, updateService } from './services.ts';
 import {
   type AbsentNode,
   deleteIn,
@@ -28,7 +29,10 @@ export function applyExpire(change: ProblemChange, _body: object): ApplyResult {
   const { state } = change;
   const { elapsedMs } = state;
   for (const absent of missingNodes(state, elapsedMs)) reportMissing(change, absent);
-  for (const row of removedRows(state, elapsedMs)) end(change, row, momentOf(change), '');
+  for (const row of removedRows(state, elapsedMs)) {
+    if (isWaitingForChecks(row)) updateService(change, row.subject.serviceName);
+    else end(change, row, momentOf(change), '');
+  }
   for (const row of oldRows(state, elapsedMs)) {
     if (!state.earlierProblems.delete(row.id)) deleteIn(state.problems, ...placeOf(row.subject));
   }
@@ -53,7 +57,7 @@ function removedRows(state: ProblemsState, elapsedMs: number): ProblemRow[] {
       .filter((row) => row.paused === 'left' || state.absentNodes.has(row.subject.node))
       .map(({ key }) => key),
   );
-  return expired.filter(({ causes }) => !causes.some((key) => staying.has(key)));
+  return expired.filter((row) => isWaitingForChecks(row) || !row.causes.some((key) => staying.has(key)));
 }
 
 function oldRows(state: ProblemsState, elapsedMs: number): ProblemRow[] {

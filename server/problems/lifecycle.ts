@@ -17,6 +17,8 @@ const reopenMs = 60_000;
 const deregisteredMs = 30_000;
 /** A start period that has not led to a passing result continues after a deregistration of up to this length. */
 const slowRestartMs = 5 * 60_000;
+/** With more restarts and no passing result, it is a crash loop, however short each run is. */
+const restartsMax = 2;
 /** A shorter failure before a restart is a part of stopping, and the restart gets a start period. */
 export const stoppingMs = 3_000;
 const keepEndedMs = 10 * 60_000;
@@ -59,6 +61,13 @@ export function isStarting({ start, countedElapsedMs }: ProblemRow): boolean {
   return start !== null && start.periodMs > 0 && countedElapsedMs < start.elapsedMs + start.periodMs;
 }
 
+/** After a restart in its start period, the period counts from `fromMs`. In a crash loop it is over. */
+export function restarted(row: ProblemRow, fromMs: number): ProblemRow {
+  const { periodMs } = row.start!;
+  const elapsedMs = row.restarts < restartsMax ? fromMs : row.countedElapsedMs - periodMs;
+  return { ...row, start: { elapsedMs, periodMs }, restarts: row.restarts + 1 };
+}
+
 export type Failure = Pick<ProblemRow, 'subject' | 'status' | 'output' | 'start' | 'causes'>;
 
 /** Begins a problem, or continues that of the same subject. Returns its row. */
@@ -74,12 +83,15 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   const row = before ?? newRow(change, failure, at);
   const isCritical = failure.status !== 'warning';
   const isWorse = row.ended !== null || (isCritical && row.status === 'warning');
+  // As with failures, only critical times that are close together add up.
+  const wasLongWarning = known?.status === 'warning' && at.elapsedMs - known.countedElapsedMs > reopenMs;
   return put(change, {
     ...row,
     ...failure,
     output,
     start: row.start,
     severityOffset: isWorse ? at.offset : row.severityOffset,
+    criticalMs: isCritical && wasLongWarning ? 0 : row.criticalMs,
     criticalSinceMs: row.criticalSinceMs ?? (isCritical ? at.wallMs : null),
     countedElapsedMs: Math.max(row.countedElapsedMs, at.elapsedMs),
     isMarked: at.isMarked,
@@ -94,9 +106,9 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
   const gapMs = at.elapsedMs - row.countedElapsedMs;
   if (row.ended === null) {
     const wasStopping = row.start === null && row.failingMs < stoppingMs;
-    // Only a shutdown of its hosts keeps the problem of a service open for this long.
+    // Only maintenance or a shutdown of its hosts keeps the problem of a service open for this long.
     const isAfterReboot =
-      row.paused === 'deregistered' && gapMs > deregisteredMs && isStarting(row) && row.causes.length > 0;
+      row.paused !== '' && gapMs > deregisteredMs && isStarting(row) && row.causes.length > 0;
     return wasStopping || isAfterReboot ? { ...row, start } : row;
   }
   const isInStart = start !== null && at.elapsedMs < start.elapsedMs + start.periodMs;
@@ -104,7 +116,7 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
     return gapMs <= reopenMs && !isInStart && !isStarting(row) ? { ...row, start: null } : undefined;
   }
   if (row.start === null || !isStarting(row) || !isInStart || gapMs > slowRestartMs) return undefined;
-  return { ...row, start: { ...row.start, elapsedMs: row.start.elapsedMs + gapMs } };
+  return restarted(row, row.start.elapsedMs + gapMs);
 }
 
 function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): ProblemRow {
@@ -122,6 +134,8 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
     severityOffset: at.offset,
     sinceMs: at.wallMs,
     criticalSinceMs: null,
+    restarts: 0,
+    upMax: 0,
     failingMs: 0,
     criticalMs: 0,
     countedElapsedMs: at.elapsedMs,

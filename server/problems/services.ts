@@ -19,6 +19,8 @@ import {
 import type { ProblemRow } from './state.ts';
 import { subjectOf } from './subject.ts';
 
+/** Nomad registers an instance first, and its checks with further requests. */
+const checksFollowMs = 3_000;
 const causesMax = 100;
 const namedCausesMax = 3;
 
@@ -44,6 +46,7 @@ export function updateService(change: ProblemChange, name: string): void {
   const summary = `Instances of ${name} in service discovery: ${up.size} of ${up.size + down.size + maintenance.size}${minimums.size > 0 ? ` (min_passing needs ${needed})` : ''}.`;
   // Maintenance does not repair it either.
   const isRepaired = up.size >= needed;
+  if (wasBad && isRepaired && waitForChecks(change, known, instances)) return;
   if (minimums.size > 0 && (wasBad ? isRepaired : isBad)) {
     const [From, To] = isBad ? ['passing', 'critical'] : ['critical', 'passing'];
     change.emit({ Kind: 'service.changed', Service: name, ServiceName: name, From, To, Output: summary });
@@ -51,6 +54,28 @@ export function updateService(change: ProblemChange, name: string): void {
   if (isBad) failService(change, known, instances, summary);
   else if (isRepaired) end(change, known, momentOf(change), 'passing', summary);
   else pause(change, known, 'pending', momentOf(change));
+}
+
+/** Pauses the problem for a moment if only new instances without checks would end it. Returns whether it waits. */
+function waitForChecks(change: ProblemChange, known: ProblemRow, instances: ServiceInstances): boolean {
+  const { state, catalog, index } = change;
+  const unchecked = [...instances.up].filter(
+    ({ row }) => !catalog.checksOf(row.node).some(({ serviceId }) => serviceId === row.id),
+  );
+  if (instances.up.size - unchecked.length >= neededOf(instances)) return false;
+  if (isWaitingForChecks(known)) return state.elapsedMs < known.expiresElapsedMs!;
+  if (!unchecked.some(({ row }) => row.createIndex === index)) return false;
+  put(change, {
+    ...counted(known, state.elapsedMs),
+    paused: 'pending',
+    expiresElapsedMs: state.elapsedMs + checksFollowMs,
+  });
+  return true;
+}
+
+/** `updateService` has to be called when such a row expires. */
+export function isWaitingForChecks({ subject, paused, expiresElapsedMs }: ProblemRow): boolean {
+  return subject.node === '' && paused === 'pending' && expiresElapsedMs !== null;
 }
 
 /** If the instances disagree, the highest value counts. */
@@ -76,7 +101,13 @@ function failService(
   const output = [summary, ...blockers.slice(0, namedCausesMax).map(causeText)].join('\n');
   const first = down[0] ?? firstOf([...instances.up, ...instances.maintenance])[0]!;
   const current = known !== undefined && isFailing(known) ? counted(known, at.elapsedMs) : undefined;
-  const hasStarted = current !== undefined && !isStarting(current);
+  // Until the checks of a node that has returned have results, there is no cause whose start period could apply.
+  const hasReturned =
+    causes.length === 0 &&
+    change.events.some(({ Kind }) => Kind === 'node.recovered') &&
+    current !== undefined &&
+    current.causes.length > 0;
+  const hasStarted = current !== undefined && !isStarting(current) && !hasReturned;
   const isLasting = hasStarted && current.failingMs >= stoppingMs;
   const { untilMs, periodMs } = isLasting ? { untilMs: 0, periodMs: 0 } : startPeriod(change, instances);
   const start = untilMs > at.elapsedMs ? { elapsedMs: at.elapsedMs, periodMs: untilMs - at.elapsedMs } : null;
@@ -85,11 +116,14 @@ function failService(
     { subject: serviceSubject(change, first.row), status: 'critical', output, start, causes },
     at,
   );
-  if (row.start === null || hasStarted) return;
-  // Instances that replace each other and never pass must not extend the period for ever.
-  const { elapsedMs } = row.start;
+  // Only progress renews the period. Instances that replace each other and never pass must not extend it for ever.
+  const upMax = Math.max(row.upMax, instances.up.size);
+  const isRenewed = hasReturned || (isStarting(row) && upMax > row.upMax);
+  const elapsedMs = isRenewed ? at.elapsedMs : row.start?.elapsedMs;
+  if (elapsedMs === undefined || hasStarted) return;
   put(change, {
     ...row,
+    upMax,
     start: { elapsedMs, periodMs: Math.max(0, Math.min(periodMs, untilMs - elapsedMs)) },
   });
 }

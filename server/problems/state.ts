@@ -34,6 +34,10 @@ export const problemRow = z.object({
   countedElapsedMs: z.number(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
   start: z.object({ elapsedMs: z.number(), periodMs: z.number() }).nullable(),
+  /** How often a restart has renewed or continued the start period. */
+  restarts: count,
+  /** Of a service: the most instances that were in discovery during the start period. */
+  upMax: count,
   isMarked: z.boolean(),
   causes: names,
   ended: z.object({ atMs: z.number(), status: z.string(), output: z.string() }).nullable(),

@@ -124,7 +124,7 @@ export function incidentKey({ receiver, id }: Pick<Incident, 'receiver' | 'id'>)
  * The records after a restore. Those of the running cluster are newer than those of its snapshot. A new cluster takes over only the
  * incidents whose first notification was delivered: they are not notified twice, and the other problems are notified as new ones.
  */
-export function mergeRecords(
+function mergeRecords(
   present: SavedRecords,
   restored: SavedRecords,
   isSameLog: boolean,

@@ -37,13 +37,18 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   if (!isOpen && before === undefined && !isUnseen(pass, problem)) return null;
   const suppression = pass.suppression(problem);
   const earlier = before?.suppressedBy ?? (problem.isMarked && isUnseen(pass, problem) ? 'silence' : null);
-  // What was suppressed until its end stays so. The problem itself says whether it outlasted its start period.
-  const suppressedBy = suppression?.kind ?? (isOpen || earlier === 'start_period' ? null : earlier);
-  const isReleased = earlier !== null && suppressedBy === null;
+  const isGone =
+    !isOpen || problem.paused === 'deregistered' || (problem.kind === 'service' && problem.paused !== '');
+  // What was suppressed until its end or deregistration stays so. The problem itself says whether it outlasted its start period.
+  const suppressedBy = suppression?.kind ?? (isGone && earlier !== 'start_period' ? earlier : null);
+  const isAcknowledged = pass.acknowledgedBy(problem) !== null;
+  const isReleased =
+    suppressedBy === null && (earlier !== null || (before?.isAcknowledged && !isAcknowledged));
   const graceMs = earlier === 'parent' ? afterParentMs : 0;
   return {
     severity: isOpen ? problem.severity : null,
     suppressedBy,
+    isAcknowledged,
     releasedMs: isReleased ? pass.now.elapsedMs + graceMs : (before?.releasedMs ?? null),
     parent: suppression?.parent?.name ?? before?.parent ?? '',
     due: [],
@@ -182,12 +187,26 @@ function delayLeftMs(pass: Pass, problem: Problem, target: Target, severity: Sev
 /** A cause of a service's problem that the receiver gets no later. A route that asks for services gets both. */
 export function notifiedCause(pass: Pass, problem: Problem, target: Target): Problem | undefined {
   if (target.route.match.kind !== undefined) return undefined;
-  return pass.causes(problem).find((cause) => {
+  return decisiveCauses(pass, problem).find((cause) => {
     const isOver = problem.ended !== null;
     const other = pass.target(cause, target.receiver, isOver ? 'critical' : cause.severity);
     if (other === undefined || waitMsOf(other) > waitMsOf(target)) return false;
     if (isOver || pass.memberships(cause).some(({ incident }) => incident.receiver === target.receiver))
       return true;
-    return cause.ended === null && cause.paused === '' && pass.suppression(cause) === null;
+    if (cause.ended !== null || cause.paused !== '' || pass.suppression(cause) !== null) return false;
+    // Causes can follow each other so that none of them outlasts its delay.
+    const ownLeftMs = Math.max(0, delayLeftMs(pass, problem, target, 'critical'));
+    return delayLeftMs(pass, cause, other, cause.severity) <= ownLeftMs + beforeParentMs;
   });
+}
+
+/** The cause with which the service went down, and later ones. A message about an earlier one did not tell of that. */
+function decisiveCauses(pass: Pass, problem: Problem): Problem[] {
+  const causes = pass.causes(problem);
+  const sinceMs = (cause: Problem) => cause.criticalSinceMs ?? cause.sinceMs;
+  const earlier = causes.filter(
+    (cause) => cause.severityOffset <= problem.severityOffset && pass.suppression(cause) === null,
+  );
+  const fromMs = Math.max(...earlier.map(sinceMs)) - defaultDelayMs;
+  return causes.filter((cause) => sinceMs(cause) >= fromMs);
 }

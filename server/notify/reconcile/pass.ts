@@ -2,8 +2,8 @@
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
-import { type Now, never } from '../now.ts';
-import { activeTarget, type Target, targetsOf } from '../routing.ts';
+import { earliest, type Now, never } from '../now.ts';
+import { activeTarget, defaultDelayMs, type Target, targetsOf } from '../routing.ts';
 import { type Flap, updateFlap } from '../suppression/flapping.ts';
 import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/suppression.ts';
 import type { NewNotice, Notified, Progress, ReconcileInput } from './types.ts';
@@ -29,6 +29,8 @@ export class Pass {
   readonly #memberships: ReadonlyMap<string, readonly Membership[]>;
   readonly #targets = { warning: new Map<Problem, Target[]>(), critical: new Map<Problem, Target[]>() };
   readonly #suppressions = new Map<Problem, Suppression | null>();
+  /** By service name: the checks that were deregistered in their start period. */
+  readonly #failedStarts: ReadonlyMap<string, readonly Problem[]>;
 
   constructor(input: ReconcileInput, before: Notified) {
     this.input = input;
@@ -41,6 +43,7 @@ export class Pass {
     for (const problem of this.problems.values()) {
       if (this.newest.get(problem.key)?.ended !== null) this.newest.set(problem.key, problem);
     }
+    this.#failedStarts = groupBy(all.filter(isFailedStart), ({ serviceName }) => serviceName);
     this.flap = new Map([...before.flap].filter(([, flap]) => updateFlap(flap, this.now.elapsedMs, false)));
     this.#memberships = membershipsOf(before.incident.values());
   }
@@ -73,10 +76,24 @@ export class Pass {
 
   suppression(problem: Problem): Suppression | null {
     if (!this.#suppressions.has(problem)) {
-      const found = suppressionOf(this.input.state, problem, this.causes(problem), this.now.wallMs);
+      const found =
+        suppressionOf(this.input.state, problem, this.now.wallMs) ?? this.#suppressionOfCauses(problem);
       this.#suppressions.set(problem, found);
     }
     return this.#suppressions.get(problem)!;
+  }
+
+  /** A service is suppressed if all its causes are, but not by the start period of an instance that replaces one that never passed. */
+  #suppressionOfCauses(problem: Problem): Suppression | null {
+    if (problem.causes.length === 0) return null;
+    const failedMs = earliest(this.#failedStarts.get(problem.serviceName) ?? [], ({ sinceMs, failingMs }) =>
+      sinceMs >= problem.sinceMs - defaultDelayMs ? sinceMs + failingMs : never,
+    );
+    const all = this.causes(problem).map((cause) => {
+      const found = this.suppression(cause);
+      return found?.kind === 'start_period' && cause.sinceMs > failedMs ? null : found;
+    });
+    return all.includes(null) ? null : (all[0] ?? null);
   }
 
   /** The problem of a service is also acknowledged when all its causes are. */
@@ -95,6 +112,10 @@ export class Pass {
     this.flap.set(name, flap);
     return flap.flapping;
   }
+}
+
+function isFailedStart({ kind, isStarting, paused, ended }: Problem): boolean {
+  return kind === 'check' && isStarting && (paused === 'deregistered' || ended?.status === '');
 }
 
 /** By key of the problem. One that was notified before its outage was detected is in two incidents of a receiver. */

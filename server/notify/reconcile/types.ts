@@ -59,7 +59,8 @@ export interface Progress {
   /** At the last call; null if it had ended. */
   readonly severity: Severity | null;
   readonly suppressedBy: Suppression['kind'] | null;
-  /** When it could first be notified after a suppression; null if it had none. */
+  readonly isAcknowledged: boolean;
+  /** When it could first be notified after a suppression or an acknowledgement; null if it had none. */
   readonly releasedMs: number | null;
   /** The failed parent that it waits or has waited for, such as `node router-1`, or ''. */
   readonly parent: string;

@@ -28,18 +28,20 @@ export function causeOf(state: Readonly<State>, failure: Failure): Failure | nul
   // The usual case, which is asked for each open problem.
   if (catalog.node(failure.node)?.state === 'alive' && !hasParent(catalog, failure)) return null;
   const seen = new Set([keyOf(failure)]);
-  const open = [failure];
+  const causesOf = (each: Failure) =>
+    dependenciesOfFailure(catalog, each)
+      .map((dependency) => failuresOf(state, dependency, each.node))
+      .filter((causes) => causes.length > 0);
+  const open = causesOf(failure);
   // The list grows while it is read.
-  for (const each of open) {
-    const causes = dependenciesOfFailure(catalog, each).flatMap((dependency) =>
-      failuresOf(state, dependency, each.node),
-    );
-    if (causes.length === 0) return each === failure ? null : each;
+  for (const causes of open) {
     for (const cause of causes) {
       if (seen.has(keyOf(cause))) continue;
       if (seen.size >= visitsMax) return null;
       seen.add(keyOf(cause));
-      open.push(cause);
+      const next = causesOf(cause);
+      if (next.length === 0) return cause;
+      open.push(...next);
     }
   }
   return null;
@@ -78,7 +80,7 @@ function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): read
 function failuresOf(state: Readonly<State>, dependency: Dependency, ownNode: string): readonly Failure[] {
   const { catalog } = state;
   const { node, service, check } = dependency;
-  if (service !== '') return serviceFailures(state, service, node);
+  if (service !== '') return cachedServiceFailures(state, service, node);
   const name = node === '' ? ownNode : node;
   if (check === '') return nodeFailures(state, name);
   const row = catalog.check(name, check);
@@ -96,6 +98,18 @@ function nodeFailures(state: Readonly<State>, name: string): readonly Failure[] 
   if (!row.external) return row.state === 'failed' ? [{ node: name, check: '' }] : [];
   const failed = catalog.checksOf(name).find((check) => check.serviceId === '' && isDown(check));
   return failed === undefined ? [] : [{ node: name, check: failed.id }];
+}
+
+/** Thousands of checks can depend on one service with hundreds of instances. Valid for one Raft index. */
+const caches = new WeakMap<Readonly<State>, { index: number; failures: Map<string, readonly Failure[]> }>();
+
+function cachedServiceFailures(state: Readonly<State>, name: string, onNode: string): readonly Failure[] {
+  if (caches.get(state)?.index !== state.index)
+    caches.set(state, { index: state.index, failures: new Map() });
+  const { failures } = caches.get(state)!;
+  const key = JSON.stringify([name, onNode]);
+  if (!failures.has(key)) failures.set(key, serviceFailures(state, name, onNode));
+  return failures.get(key)!;
 }
 
 /** One failure of each instance if all of them are down. */

@@ -22,19 +22,11 @@ export interface Suppression {
 
 const starting: Suppression = { kind: 'start_period', reason: 'it is new and has not passed yet' };
 
-/** Null if the problem may be notified. That of a service is suppressed if all its `causes` are. `nowMs`: Unix milliseconds. */
-export function suppressionOf(
-  state: Readonly<State>,
-  problem: Problem,
-  causes: readonly Problem[],
-  nowMs: number,
-): Suppression | null {
-  const { node, service, check, checkName: name, labels } = problem;
-  const own = suppressedBy(state, { node, service, check, name, labels }, nowMs);
-  if (own !== null) return own;
-  if (problem.isStarting) return starting;
-  const inherited = causes.map((cause) => suppressionOf(state, cause, [], nowMs));
-  return inherited.includes(null) ? null : (inherited[0] ?? null);
+/** What applies to the problem itself, or null. `nowMs`: Unix milliseconds. */
+export function suppressionOf(state: Readonly<State>, problem: Problem, nowMs: number): Suppression | null {
+  const { node, service, serviceName, tags, check, checkName: name, labels, datacenter } = problem;
+  const named = { node, service, serviceName, tags, check, name, labels, datacenter };
+  return suppressedBy(state, named, nowMs) ?? (problem.isStarting ? starting : null);
 }
 
 /** The silence, maintenance or failed parent that applies to a node or check, whether it fails or not. */

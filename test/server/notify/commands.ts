@@ -1,5 +1,6 @@
 /** Raft commands that cause and suppress notifications. */
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
+import type { SilenceMatch } from '../../../proto/schema/rpc/silences.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
 import { checkOf } from '../fsm-harness.ts';
 
@@ -34,9 +35,14 @@ export function setCheck(
 
 /** Silences the nodes that match the pattern for a day. The pattern is also the id. */
 export function silenceNodes(node: string): CommandBody {
-  const match = { node, service: '', check: '', tag: '', labels: {} };
+  return silence(node, { node });
+}
+
+/** For a day. */
+export function silence(id: string, patterns: Partial<SilenceMatch>): CommandBody {
+  const match = { node: '', service: '', check: '', tag: '', labels: {}, ...patterns };
   const times = { startMs: null, durationMs: 86_400_000, recurring: null };
-  return { kind: 'silence.put', v: 1, silence: { id: node, by: 'ann', reason: 'upgrade', match, ...times } };
+  return { kind: 'silence.put', v: 1, silence: { id, by: 'ann', reason: 'upgrade', match, ...times } };
 }
 
 /** By ann. */

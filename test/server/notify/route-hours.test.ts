@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
-import { isActive, nextChangeMs } from '../../../server/notify/route-hours.ts';
+import { isActive } from '../../../server/notify/route-hours.ts';
 
 function hoursOf(keys: object) {
   return notifyConfigOf(notifySchema.parse({ routes: [{ receiver: 'ops', ...keys }] })).routes[0]!.hours;
@@ -26,11 +26,12 @@ test.each([
   ],
 ])('the hours of a route and their next change are right for %s', (_, hours, now, active, next) => {
   expect(isActive(hours, Date.parse(now))).toBe(active);
-  expect(nextChangeMs(hours, Date.parse(now))).toBe(Date.parse(next));
+  expect(isActive(hours, Date.parse(next) - 1)).toBe(active);
+  expect(isActive(hours, Date.parse(next))).toBe(!active);
 });
 
 test.each([{}, { weekdays: 'mon-sun' }])('a route with %j always applies', (keys) => {
-  expect([isActive(hoursOf(keys), 0), nextChangeMs(hoursOf(keys), 0)]).toEqual([true, null]);
+  for (let day = 0; day < 7; day++) expect(isActive(hoursOf(keys), day * 86_400_000)).toBe(true);
 });
 
 test.each([

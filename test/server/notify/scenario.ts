@@ -1,5 +1,5 @@
 /** An agent `web` with the receivers `ops` and `boss`. Everything that a test does not set has its default. */
-import type { OwnCheck } from '../../../proto/schema/catalog.ts';
+import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
@@ -17,8 +17,6 @@ export function settingsOf(...routes: Route[]): NotifySettings {
 }
 
 export class Scenario extends CoreHarness {
-  readonly #revisions = new Map<string, number>();
-
   /** The check `disk` is passing. */
   constructor(...routes: Route[]) {
     super(settingsOf(...routes));
@@ -27,8 +25,7 @@ export class Scenario extends CoreHarness {
 
   /** The core sees it with the next `settle` or `pass`. */
   record(record: Unnumbered<JournalRecord>, node = 'web'): void {
-    const revision = (this.#revisions.get(node) ?? 0) + 1;
-    this.#revisions.set(node, revision);
+    const revision = (this.fsm.fsm.state.catalog.node(node)?.revision ?? 0) + 1;
     const records = [{ ...record, revision, observedAtMs: this.fsm.timeMs }];
     this.write({ kind: 'journal', v: 1, identity: identityOf(node), journalId: node, records });
   }
@@ -44,9 +41,14 @@ export class Scenario extends CoreHarness {
   }
 
   /** Registers an instance of `shop` as Nomad does, or changes the status of its check. */
-  instance(id: string, status: OwnCheck['status']): void {
-    this.record({ kind: 'service.put', service: serviceOf(id, { name: 'shop' }) });
-    this.check(`check-${id}`, { name: 'alive', serviceId: id, status });
+  instance(id: string, status: OwnCheck['status'], node = 'web', fields: Partial<OwnService> = {}): void {
+    this.record({ kind: 'service.put', service: serviceOf(id, { name: 'shop', ...fields }) }, node);
+    this.check(`check-${id}`, { name: 'alive', serviceId: id, status }, node);
+  }
+
+  shutDown(node = 'web'): void {
+    const { life } = this.fsm.fsm.state.catalog.node(node)!;
+    this.write({ kind: 'node.left', v: 1, node, life, cause: 'leave' });
   }
 
   seconds(seconds: number): void {

@@ -1,0 +1,99 @@
+/** From the records of agents to the messages: what keeps restarting is notified, and what starts in time is not. */
+import { expect, test } from 'vitest';
+import { serviceOf } from '../../fsm-harness.ts';
+import { Scenario } from '../scenario.ts';
+
+const serviceDown = expect.stringMatching(/^ops \[Critical\] service shop/);
+
+test.each([2, 40])(
+  'a check that never passes is notified although its agent keeps stopping for %i s',
+  (seconds) => {
+    const run = new Scenario({ receiver: 'ops' }, { receiver: 'boss', match: { kind: 'service' } });
+    for (let round = 0; round < 6; round++) {
+      run.instance('a', 'critical');
+      run.seconds(20);
+      run.shutDown();
+      run.seconds(seconds);
+      run.fsm.alive('web');
+    }
+    expect(run.titles().sort()).toEqual([
+      expect.stringMatching(/^boss \[Critical\]/),
+      expect.stringMatching(/^ops \[Critical\] alive/),
+    ]);
+  },
+);
+
+test('a crash loop that moves from node to node is one notification', () => {
+  const run = new Scenario();
+  for (let round = 0; round < 20; round++) {
+    run.instance('a', 'critical', `web-${round}`);
+    run.seconds(15);
+    run.record({ kind: 'service.remove', service: 'a' }, `web-${round}`);
+    run.seconds(2);
+  }
+  expect(run.titles()).toEqual([serviceDown]);
+});
+
+test.each([false, true])('short runs with growing pauses are notified (on other nodes: %s)', (moves) => {
+  const run = new Scenario();
+  for (const pause of [35, 60, 120, 240]) {
+    const node = moves ? `web-${pause}` : 'web';
+    run.instance(`task-${pause}`, 'critical', node);
+    run.seconds(5);
+    run.record({ kind: 'service.remove', service: `task-${pause}` }, node);
+    run.seconds(pause);
+  }
+  expect(run.sent.map(({ kind }) => kind)).toEqual(['firing', 'resolved']);
+});
+
+test.each([
+  [4, []],
+  [3, [serviceDown]],
+])('a service with min_passing 4 that starts %i instances one after the other', (count, titles) => {
+  const run = new Scenario();
+  for (let n = 0; n < count; n++) {
+    run.instance(`task-${n}`, 'critical', 'web', { minPassing: 4 });
+    run.seconds(40);
+    run.instance(`task-${n}`, 'passing', 'web', { minPassing: 4 });
+    run.seconds(10);
+  }
+  run.seconds(60);
+  expect(run.titles()).toEqual(titles);
+});
+
+test('the service of a failed node is not notified while it waits for its first result after the return', () => {
+  const run = new Scenario();
+  run.instance('a', 'passing');
+  run.fsm.failed('web');
+  run.seconds(300);
+  run.record({
+    kind: 'check.status',
+    check: 'check-a',
+    status: 'pending',
+    output: '',
+    cause: 'check',
+    sinceRestartMs: 0,
+  });
+  run.fsm.alive('web');
+  run.seconds(10);
+  run.instance('a', 'passing');
+  run.seconds(10);
+  expect(run.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
+});
+
+test('a service does not recover between the registration of an instance and that of its check', () => {
+  const run = new Scenario({ receiver: 'ops', match: { kind: 'service' } });
+  const register = () => run.record({ kind: 'service.put', service: serviceOf('a', { name: 'shop' }) });
+  for (let round = 0; round < 10; round++) {
+    register();
+    run.seconds(0.1);
+    run.instance('a', 'critical');
+    run.seconds(15);
+    run.record({ kind: 'service.remove', service: 'a' });
+    run.seconds(2);
+  }
+  expect(run.titles()).toEqual([serviceDown]);
+  register();
+  run.seconds(10);
+  expect(run.titles()).toEqual([expect.stringContaining('Recovered')]);
+});
