@@ -4,13 +4,18 @@ import { hasData, isStale } from './data/live.ts';
 import { openProblems, problemList } from './data/problems.ts';
 import { status } from './data/status.ts';
 import { path } from './route.ts';
+import { countProblems } from './text/problems.ts';
 
 const colors = { bad: '#b3261e', warn: '#a86a00', good: '#2f7d4f' };
 
 export function startTitle(): void {
   effect(() => {
     const open = openProblems.value;
-    const count = isStale.value ? '!' : hasData.value && problemList.value !== null ? `${open.length}` : '?';
+    const count = isStale.value
+      ? '!'
+      : hasData.value && problemList.value !== null
+        ? `${countProblems(open)}`
+        : '?';
     const subject = path.value.findLast((part) => part !== 'checks') ?? status.value?.Datacenter ?? '';
     document.title = [count === '0' ? '' : `(${count})`, subject, 'rollcall'].filter(Boolean).join(' ');
     const isBad = isStale.value || open.some(({ Severity }) => Severity === 'critical');

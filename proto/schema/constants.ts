@@ -50,3 +50,6 @@ export const serviceMaintenancePrefix = '_service_maintenance:';
 /** Defaults of `start_period` and `missing_after`. Rows omit these values. */
 export const startPeriodDefaultMs = 60_000;
 export const missingAfterDefaultMs = 10 * 60_000;
+
+/** A shorter failure before a restart is a part of stopping, and the restart gets a start period. */
+export const stoppingMs = 3_000;

@@ -1,12 +1,14 @@
 /** Who was notified of a problem or why not, and who would be notified of a failure. */
 import { ExpectedError } from '../../proto/errors.ts';
-import { startPeriodOf } from '../../proto/schema/check-labels.ts';
+import { isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
+import { affectsDiscovery, startPeriodOf } from '../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { NotifyExplanation } from '../../proto/schema/rpc/notify.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
 import type { State } from '../fsm/state.ts';
 import { recordsOf } from '../fsm/tables/notify.ts';
+import { serviceSubject } from '../problems/services.ts';
 import { subjectOf } from '../problems/subject.ts';
 import { type Now, never } from './now.ts';
 import { beforeParentMs, notifiedCause, progressOf, readyMsOf } from './reconcile/due.ts';
@@ -26,6 +28,7 @@ export function notificationsOf(
   problems: readonly Problem[],
   config: NotifyConfig | null,
   now: Now,
+  namesParents = false,
 ): (problem: Problem) => ProblemNotifications {
   const previous = { atMs: now.elapsedMs, offset: state.events.last, sequence: 0 };
   const routing = config?.receivers.length ? config : { routes: [], outage: outageDefaults };
@@ -53,7 +56,7 @@ export function notificationsOf(
     }
     const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
     for (const { name, sent } of warning?.receivers ?? []) (sent > 0 ? notified : waiting).add(name);
-    const withheld = withheldOf(pass, problem, notified, waiting);
+    const withheld = withheldOf(pass, problem, notified, waiting, namesParents);
     return { notified: [...notified].sort(), withheld, acknowledgedBy: pass.acknowledgedBy(problem) ?? '' };
   };
 }
@@ -63,11 +66,17 @@ function withheldOf(
   problem: Problem,
   notified: ReadonlySet<string>,
   waiting: ReadonlySet<string>,
+  namesParents: boolean,
 ): ProblemNotifications['withheld'] {
   const suppression = pass.suppression(problem);
   if (suppression?.kind === 'parent') {
     // The token of the reader may not cover the parent.
-    return { reason: 'parent', text: 'its node or something that it depends on is down' };
+    return {
+      reason: 'parent',
+      text: namesParents
+        ? suppression.reason
+        : 'its node or something that it depends on is down or in maintenance',
+    };
   }
   if (suppression !== null)
     return { reason: suppression.kind, text: `${suppression.kind.replace('_', ' ')}: ${suppression.reason}` };
@@ -90,7 +99,11 @@ function withheldOf(
   const by = pass.acknowledgedBy(problem);
   if (by !== null) return { reason: 'acknowledged', text: `acknowledged by ${by}` };
   const delayed = targets.filter((target) => notifiedCause(pass, problem, target) === undefined);
-  if (delayed.length === 0) return { reason: 'cause', text: 'its cause is notified instead' };
+  if (delayed.length === 0)
+    return {
+      reason: 'cause',
+      text: `its cause is sent to ${targets.map(({ receiver }) => receiver).join(', ')} instead`,
+    };
   pass.progress.set(problem.id, progressOf(pass, problem)!);
   const texts = delayed.map(({ receiver }) => {
     const leftMs = readyMsOf(pass, problem, receiver, problem.severity) - pass.now.elapsedMs;
@@ -143,5 +156,25 @@ export function explain(
     suppressed: suppression === null ? '' : `${suppression.kind}: ${suppression.reason}`,
     startPeriodMs: row === undefined ? 0 : startPeriodOf(row),
     receivers,
+    serviceReceivers: serviceReceivers(state, routes, subject, wallMs),
   };
+}
+
+/** The receivers of the services that lose an instance when `subject` fails. */
+function serviceReceivers(
+  { catalog }: Readonly<State>,
+  routes: NotifyConfig['routes'],
+  { node, check }: Subject,
+  wallMs: number,
+): string[] {
+  const row = catalog.check(node, check);
+  if (row !== undefined && !affectsDiscovery(row)) return [];
+  const names = catalog
+    .servicesOf(node)
+    .filter(({ id }) => !isReservedServiceId(id) && (!row?.serviceId || row.serviceId === id))
+    .flatMap((service) => {
+      const targets = targetsOf(routes, serviceSubject({ catalog }, service), 'critical');
+      return targets.map(({ receiver }) => receiver).filter((name) => activeTarget(targets, name, wallMs));
+    });
+  return [...new Set(names)];
 }

@@ -114,7 +114,7 @@ export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void
     const { check, service } = row.subject;
     if (event.Check === '' ? service !== event.Service : check !== event.Check) continue;
     // Built-in checks are removed when their cause has ended.
-    if (isReservedCheckId(check)) end(change, row, at, '');
+    if (isReservedCheckId(check)) end(change, row, at, 'passing');
     else pause(change, row, 'deregistered', at);
   }
 }

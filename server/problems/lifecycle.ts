@@ -4,7 +4,9 @@
  *     failing ◀──▶ paused (no current result)
  *     failing, paused ──▶ ended ── fails again soon ──▶ failing, with the same id
  */
+
 import { createHash } from 'node:crypto';
+import { stoppingMs } from '../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { Change } from '../fsm/change.ts';
 import { type ProblemRow, type ProblemsState, placeOf, rowsOf, setIn } from './state.ts';
@@ -19,8 +21,6 @@ const deregisteredMs = 30_000;
 const slowRestartMs = 5 * 60_000;
 /** With more restarts and no passing result, it is a crash loop, however short each run is. */
 const restartsMax = 2;
-/** A shorter failure before a restart is a part of stopping, and the restart gets a start period. */
-export const stoppingMs = 3_000;
 const keepEndedMs = 10 * 60_000;
 const earlierMax = 10_000;
 export const outputLengthMax = 2_000;

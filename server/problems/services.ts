@@ -1,6 +1,6 @@
 /** Problems of services: no instance is in service discovery, or fewer than `min_passing`. */
 import type { CheckRow, ServiceRow } from '../../proto/schema/catalog.ts';
-import { serfHealth, startPeriodDefaultMs } from '../../proto/schema/constants.ts';
+import { serfHealth, startPeriodDefaultMs, stoppingMs } from '../../proto/schema/constants.ts';
 import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
 import type { Instance, ServiceInstances } from '../catalog/discovery.ts';
 import { startOf } from './checks.ts';
@@ -14,7 +14,6 @@ import {
   type ProblemChange,
   pause,
   put,
-  stoppingMs,
 } from './lifecycle.ts';
 import type { ProblemRow } from './state.ts';
 import { subjectOf } from './subject.ts';
@@ -166,8 +165,8 @@ function causeText({ node, id, name, status, serviceId }: CheckRow): string {
 }
 
 /** With the tags, metadata and check labels of one instance, so that the routes of its team match. */
-function serviceSubject(
-  { catalog }: ProblemChange,
+export function serviceSubject(
+  { catalog }: Pick<ProblemChange, 'catalog'>,
   { node, id, name, tags, meta }: ServiceRow,
 ): ProblemSubject {
   const check = catalog.checksOf(node).find(({ serviceId }) => serviceId === id);

@@ -115,19 +115,19 @@ describeWithPeers('the web page', ['chromium'], () => {
 
   test('shows failures first, as they happen', async () => {
     // The check, and its service without a healthy instance.
-    await open('/ui', '2 problems');
-    expect(await page.title()).toMatch(/^\(2\)/);
+    await open('/ui', '1 problem, 1 service failing');
+    expect(await page.title()).toMatch(/^\(1\)/);
     // The output is text, not markup.
     await page.getByText(markup).first().waitFor();
     await setCheck('passing', '200 OK');
     await waitForHeading('Everything is passing');
     await setCheck('critical', '503 Service Unavailable');
-    await waitForHeading('2 problems');
+    await waitForHeading('1 problem, 1 service failing');
     expect(errors).toEqual([]);
   });
 
   test.each([
-    ['overview', '/ui', '2 problems', 'shop answers'],
+    ['overview', '/ui', '1 problem, 1 service failing', 'shop answers'],
     ['check', '/ui/nodes/web/checks/shop-http', 'shop answers', 'Passing by day'],
     ['node', '/ui/nodes/web', 'web', 'Alive by day'],
     ['service', '/ui/services/shop', 'shop', 'Available by day'],
@@ -200,6 +200,13 @@ describeWithPeers('the web page', ['chromium'], () => {
     expect(await page.title()).toMatch(/^\(!\)/);
   });
 
+  test('a new page shows the last recorded failures when the problems cannot be read', async () => {
+    await page.route('**/v1/problems', (route) => route.fulfill({ status: 500, body: 'No cluster leader' }));
+    onTestFinished(() => page.unrouteAll());
+    await open('/ui', 'The current state is unknown');
+    expect(await page.locator('.problems').textContent()).toMatch(/was critical\s*shop answers on web/);
+  });
+
   test('the links of a notification work below the path of a proxy, with a host name and without TLS', async () => {
     const outside: string[] = [];
     const proxy = createServer((incoming, response) => {
@@ -270,7 +277,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
   });
 
   test('says that nothing is recorded when the servers are gone, and then that its agent is gone', async () => {
-    await open('/ui', '2 problems');
+    await open('/ui', '1 problem, 1 service failing');
     await server.process.kill();
     await page.getByText('The only server is gone: nothing is recorded').waitFor();
     await photograph('no-servers');

@@ -16,7 +16,7 @@ const incidentForm = /^[0-9a-f]{8}-\d+(-|$)/;
 
 export function command(io: Io): Command {
   return withAgent(new Command())
-    .argument('<failure>', 'id of an incident or problem, NODE, NODE/CHECK or NODE/SERVICE')
+    .argument('<failure>', 'id of an incident or problem, SERVICE, NODE, NODE/CHECK or NODE/SERVICE')
     .option('--by <name>', 'who takes care of it (default: your user name)')
     .action(async (failure: string, options: Options) => {
       const by = options.by ?? userName(io);
@@ -35,10 +35,16 @@ export function command(io: Io): Command {
 async function targetsOf(api: Api, failure: string): Promise<Array<Record<string, string>>> {
   if (incidentForm.test(failure)) return [{ Incident: failure }];
   // The catalog may no longer have the node or check of an open problem.
-  const problem = (await openProblems(api)).find(
+  const problems = await openProblems(api);
+  const problem = problems.find(
     ({ ID, Node, CheckID }) => failure === ID || failure === (CheckID === '' ? Node : `${Node}/${CheckID}`),
   );
   if (problem?.ID === failure) return [{ Incident: failure }];
+  const service = problems.find(({ Kind, ServiceName }) => Kind === 'service' && ServiceName === failure);
+  if (problem === undefined && service !== undefined) {
+    // Most receivers were told of its checks instead, which would continue to escalate.
+    return problems.filter(({ ServiceName }) => ServiceName === failure).map(({ ID }) => ({ Incident: ID }));
+  }
   const named: CheckNames[] = problem === undefined ? await findTargets(api, failure) : [problem];
   const failing = named.filter(({ Status }) => Status !== 'passing');
   return (failing.length > 0 ? failing : named).map(({ Node, CheckID }) => ({
@@ -48,7 +54,7 @@ async function targetsOf(api: Api, failure: string): Promise<Array<Record<string
 }
 
 /** Empty if the token may acknowledge, but not read. */
-async function openProblems(api: Api): Promise<ReadonlyArray<Pick<ApiProblem, 'ID' | 'Node' | 'CheckID'>>> {
+async function openProblems(api: Api): Promise<readonly ApiProblem[]> {
   try {
     return (await api.json('/v1/problems')).Problems;
   } catch (error) {

@@ -51,11 +51,25 @@ function whenText({ AfterMs, Escalation, Group, Active }: Explanation['Receivers
     .join(', ');
 }
 
-function notesOf({ Check, Configured, Receivers, Suppressed, StartPeriodMs }: Explanation): string[] {
+function notesOf({
+  Check,
+  Configured,
+  Receivers,
+  ServiceReceivers,
+  Suppressed,
+  StartPeriodMs,
+}: Explanation): string[] {
   if (!Configured) return ['Nobody is notified: add `notify` to the configuration of the servers.'];
   const notes = (Check === '' ? ['critical'] : ['critical', 'warning'])
     .filter((severity) => !Receivers.some(({ Severity, Active }) => Severity === severity && Active))
     .map((severity) => `Nobody is notified of the status ${severity}: no route matches now.`);
+  const others = ServiceReceivers.filter(
+    (name) =>
+      !Receivers.some(
+        ({ Receiver, Severity, Active }) => Receiver === name && Severity === 'critical' && Active,
+      ),
+  );
+  if (others.length > 0) notes.push(`Notified if a service then has too few instances: ${others.join(', ')}`);
   if (Suppressed !== '') notes.push(`Held back now: ${Suppressed}`);
   if (StartPeriodMs > 0)
     notes.push(

@@ -1,13 +1,7 @@
 /** `rollcall problems`: what is wrong now, and who was notified. */
 import { Command } from 'commander';
-import {
-  expectedText,
-  headlineOf,
-  nodesText,
-  notifiedText,
-  outputOf,
-} from '../../http/notify/problem-text.ts';
 import type { ApiProblem, ApiProblemList } from '../../http/notify/problems-schemas.ts';
+import { expectedText, headlineOf, nodesText, notifiedText, outputOf } from '../../ui/text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { timeOrAge } from '../output/age.ts';
 import { paintStatus } from '../output/colors.ts';

@@ -1,6 +1,6 @@
 /** The lists of `rollcall top`. */
 import { formatAddress } from '../../../proto/text/address.ts';
-import { notifiedText, outputOf } from '../../http/notify/problem-text.ts';
+import { notifiedText, outputOf } from '../../ui/text/problems.ts';
 import { statusOf, textOf } from '../commands/checks.ts';
 import { stateOf, typeOf } from '../commands/members.ts';
 import { expectedLast } from '../commands/problems.ts';

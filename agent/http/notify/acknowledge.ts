@@ -4,7 +4,7 @@
  * Messages have a signed link to it, which needs no token. Chat programs and mail scanners open every link of a message, so `GET` only
  * shows a page with a button, and `POST` acknowledges.
  */
-import { ExpectedError } from '../../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
@@ -41,9 +41,14 @@ async function acknowledgeByLink(request: ApiRequest, { rpc }: RouteContext): Pr
   const by = (form.get('by') ?? request.get('by')).trim().slice(0, 256) || 'a recipient of the link';
   const incident = incidentOf(request);
   const signature = request.get('signature');
-  await rpc.call('notify.acknowledge', { incident, node: '', check: '', by, signature });
+  try {
+    await rpc.call('notify.acknowledge', { incident, node: '', check: '', by, signature });
+  } catch (error) {
+    if (isExpected(error)) return text(error.status, error.message, anyOrigin);
+    throw error;
+  }
   return page(
-    `<p>Incident ${escapeHtml(incident)} is acknowledged by ${escapeHtml(by)}. It is not notified again.</p>`,
+    `<p>Incident ${escapeHtml(incident)} is acknowledged by ${escapeHtml(by)}. Reminders and escalation stop.</p>`,
   );
 }
 
@@ -61,7 +66,11 @@ function incidentOf(request: ApiRequest): string {
   throw new ExpectedError('BAD_REQUEST', 'This link is not complete: it has no incident.');
 }
 
+/** The web app of ntfy posts from its own origin, and must be able to read the response. That depends only on the link. */
+const anyOrigin = { 'Access-Control-Allow-Origin': '*' };
+
 const pageHeaders = {
+  ...anyOrigin,
   'Content-Type': 'text/html; charset=utf-8',
   'Cache-Control': 'no-store',
   'Content-Security-Policy':

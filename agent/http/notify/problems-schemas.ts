@@ -16,8 +16,15 @@ const problem = z.object({
   Labels: texts,
   Since: text,
   Output: text.describe('Of the last change of status.'),
+  Causes: z
+    .array(text)
+    .describe('Of a service: IDs of up to 100 problems that keep its instances out of discovery.'),
   Paused: z.enum(['', 'deregistered', 'left', 'pending']).describe('Why there is no current result.'),
-  Expected: z.boolean().describe('It is silenced, in maintenance or in its start period.'),
+  Expected: z
+    .boolean()
+    .describe(
+      'It is silenced, in maintenance or in its start period, or failed only just before its deregistration.',
+    ),
   Notified: z.array(text).describe('Names of the receivers that were told.'),
   Withheld: z
     .object({ Reason: text, Text: text })

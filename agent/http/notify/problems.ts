@@ -1,4 +1,5 @@
 /** `/v1/problems`: the servers' list of what is wrong. */
+import { stoppingMs } from '../../../proto/schema/constants.ts';
 import type { ListedProblem } from '../../../proto/schema/rpc/problems.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { json } from '../response.ts';
@@ -12,8 +13,9 @@ export const problemRoutes = defineRoutes(schemas, {
     access: { filtered: ['node:read', 'service:read'] },
     handler: async (_request, { rpc }) => {
       const { problems, nodes, services } = await rpc.call('problems.list', {});
+      const idsByKey = new Map(problems.map(({ key, id }) => [key, id]));
       return json({
-        Problems: problems.map(problemJson),
+        Problems: problems.map((problem) => problemJson(problem, idsByKey)),
         Nodes: { Alive: nodes.alive, Expected: nodes.expected },
         Services: services.map(({ name, healthy, expected }) => ({
           Name: name,
@@ -26,11 +28,18 @@ export const problemRoutes = defineRoutes(schemas, {
 });
 
 /** Nobody needs to act on such a problem now. */
-export function isExpectedProblem({ isStarting, withheld }: ListedProblem): boolean {
-  return isStarting || withheld?.reason === 'silence' || withheld?.reason === 'maintenance';
+export function isExpectedProblem({
+  isStarting,
+  withheld,
+  paused,
+  failingMs,
+  notified,
+}: ListedProblem): boolean {
+  const isStopping = paused === 'deregistered' && failingMs < stoppingMs && notified.length === 0;
+  return isStarting || isStopping || withheld?.reason === 'silence' || withheld?.reason === 'maintenance';
 }
 
-function problemJson(problem: ListedProblem): ApiProblem {
+function problemJson(problem: ListedProblem, idsByKey: ReadonlyMap<string, string>): ApiProblem {
   return {
     ID: problem.id,
     Kind: problem.kind,
@@ -44,6 +53,7 @@ function problemJson(problem: ListedProblem): ApiProblem {
     Labels: problem.labels,
     Since: isoTime(problem.sinceMs),
     Output: problem.output,
+    Causes: problem.causes.flatMap((key) => idsByKey.get(key) ?? []),
     Paused: problem.paused,
     Expected: isExpectedProblem(problem),
     Notified: problem.notified,

@@ -44,6 +44,7 @@ const explanation = z.object({
   Check: text,
   Configured: z.boolean(),
   Suppressed: text.describe("What would hold back a notification now, or ''."),
+  ServiceReceivers: z.array(text).describe('Told if the failure leaves a service with too few instances.'),
   StartPeriodMs: count,
   Receivers: z.array(
     z.object({

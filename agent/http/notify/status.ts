@@ -45,6 +45,7 @@ async function explain(request: ApiRequest, { rpc }: RouteContext): Promise<ApiR
     Check: check,
     Configured: found.configured,
     Suppressed: found.suppressed,
+    ServiceReceivers: found.serviceReceivers,
     StartPeriodMs: found.startPeriodMs,
     Receivers: found.receivers.map((each) => ({
       Severity: each.severity,

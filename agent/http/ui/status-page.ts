@@ -102,7 +102,11 @@ async function readServices({ groups }: StatusPageConfig, { rpc, clock }: RouteC
 }
 
 /** `recorded` is the newest status of the history, which knows neither `min_passing` nor the hosts that were shut down. */
-function currentStatus(service: string, { problems, services }: ProblemList, recorded: string): string {
+export function currentStatus(
+  service: string,
+  { problems, services }: ProblemList,
+  recorded: string,
+): string {
   const counts = services.find(({ name }) => name === service);
   if (counts === undefined || recorded === 'maintenance') return recorded;
   const isFailing = problems.some(({ kind, serviceName }) => kind === 'service' && serviceName === service);

@@ -1,14 +1,15 @@
 /** What is wrong now, the worst first; then the services and the newest events. */
 
-import { expectedText, headlineOf, nodesText } from '../../http/notify/problem-text.ts';
 import { checksOf } from '../data/catalog.ts';
 import { isStale, recentEvents, services, useCatalog } from '../data/live.ts';
 import { openProblems, problemList, problems } from '../data/problems.ts';
 import { EventList } from '../history/event-list.tsx';
+import { LastFailures } from '../parts/last-failures.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { ServiceCards } from '../parts/service-cards.tsx';
 import { toneOf } from '../parts/status.tsx';
 import { href } from '../route.ts';
+import { expectedText, headlineOf, nodesText } from '../text/problems.ts';
 import { BrokenReceivers } from './notifications.tsx';
 
 /** Of no interest during an outage. */
@@ -31,6 +32,7 @@ export function Overview() {
         </p>
       )}
       <BrokenReceivers />
+      {list === null && isStale.value && <LastFailures />}
       <ProblemList problems={openProblems.value} />
       {expected.length > 0 && (
         <details class="expected">

@@ -1,10 +1,10 @@
 /** Who was notified of problems, and the button that acknowledges them. */
 import { useState } from 'preact/hooks';
-import { notifiedText } from '../../http/notify/problem-text.ts';
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
 import { isReadOnly, request } from '../data/api.ts';
 import { groupBy } from '../data/group-by.ts';
 import { reloadProblems } from '../data/problems.ts';
+import { notifiedText } from '../text/problems.ts';
 import { NameField, rememberName } from './actions.tsx';
 
 const textsMax = 3;

@@ -1,9 +1,10 @@
 /** Problems with their output, and who was notified. */
-import { outputOf } from '../../http/notify/problem-text.ts';
+
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
 import { useCatalog } from '../data/live.ts';
 import { describeNodes, groupProblems, type ProblemGroup } from '../data/problem-groups.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
+import { outputOf } from '../text/problems.ts';
 import { Acknowledge } from './acknowledge.tsx';
 import { useMore } from './more.tsx';
 import { Output } from './output.tsx';

@@ -57,6 +57,8 @@ export interface NotifyExplanation {
   readonly suppressed: string;
   /** `start_period` of the check; 0 for a node. */
   readonly startPeriodMs: number;
+  /** Receivers that are told if the failure leaves a service with too few instances. */
+  readonly serviceReceivers: readonly string[];
   readonly receivers: ReadonlyArray<{
     readonly severity: 'critical' | 'warning';
     readonly receiver: string;

@@ -78,7 +78,7 @@ export interface ProblemList {
   readonly problems: readonly ListedProblem[];
   /** `expected` also counts nodes that have failed, or were shut down and not retired. */
   readonly nodes: { readonly alive: number; readonly expected: number };
-  /** Instances. `healthy`: in service discovery. `expected` also counts those of `stoppedNodes`. */
+  /** Instances. `healthy`: in service discovery. `expected` also counts those of hosts that were shut down and not retired. */
   readonly services: ReadonlyArray<{
     readonly name: string;
     readonly healthy: number;
@@ -86,8 +86,6 @@ export interface ProblemList {
     /** The part of `expected` that is on hosts that were shut down. */
     readonly stopped: number;
   }>;
-  /** Names of the nodes that were shut down and are expected back, including the missing ones. */
-  readonly stoppedNodes: readonly string[];
 }
 
 export const problemsRpc = {

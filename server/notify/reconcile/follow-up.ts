@@ -55,7 +55,7 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   if (isSame) return member;
   if ((current === null) !== (member.current === null)) pass.countChange(receiver, member.key);
   const isHidden = problem === undefined || (current !== null && pass.suppression(problem) !== null);
-  const output = isHidden ? member.alert.output : shortOutput(problem.ended?.output || problem.output, kind);
+  const output = isHidden ? member.alert.output : shortOutput(currentOutput(problem), kind);
   const resolvedMs = current === null ? Math.max(problem?.ended?.atMs ?? wallMs, member.alert.sinceMs) : null;
   const isSteady = elapsedMs - member.changedMs >= steadyMs || status === '' || status === 'left';
   return {
@@ -66,6 +66,13 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
     changedMs: current === member.current ? member.changedMs : elapsedMs,
     flapping: isSteady ? 'no' : member.flapping,
   };
+}
+
+/** The text of a failure must not read as the state after its end. That of a missing node is only advice. */
+function currentOutput({ ended, output, status }: Problem): string {
+  if (ended === null) return output;
+  if (ended.output !== '' || ended.status === 'passing') return ended.output;
+  return output === '' || status === 'missing' ? '' : `Before: ${output}`;
 }
 
 /** Of a member that is failing. */

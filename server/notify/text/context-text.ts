@@ -38,12 +38,24 @@ const pausedLines = {
 };
 
 /** For a notification about one problem. `wallMs` is in Unix milliseconds. */
-export function problemLines({ catalog }: Readonly<State>, problem: Problem, wallMs: number): string[] {
+export function problemLines(
+  { catalog, problems }: Readonly<State>,
+  problem: Problem,
+  wallMs: number,
+): string[] {
   const lines = stoppedParents(catalog, problem).map(
     (name) => `Depends on node ${name}, which was shut down`,
   );
   if (problem.ended !== null) return lines;
   if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
+  if (problem.kind === 'check' && problem.service === '') {
+    // The services get no notification of their own, and nothing else in this one names them.
+    const names = [...new Set(catalog.servicesOf(problem.node).map(({ name }) => name))].filter((name) => {
+      const service = problems.get('')?.get(name);
+      return service?.ended === null && service.causes.includes(problem.key);
+    });
+    if (names.length > 0) lines.push(`Services that fail because of it: ${listOf(names)}`);
+  }
   // Agents send an output to the servers only with a change of status.
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
   const ageMs = wallMs - (Date.parse(row?.lastChange ?? '') || problem.sinceMs);

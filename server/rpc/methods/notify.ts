@@ -1,4 +1,5 @@
 /** Notifications: what was delivered, what waits, and what failed. */
+import { canReadService } from '../../../proto/acl/event-access.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { notifyRpc } from '../../../proto/schema/rpc/notify.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';
@@ -35,8 +36,15 @@ export const notifyMethods = defineMethods(notifyRpc, {
     access: 'operator:read',
     runsOn: 'leader',
     idempotency: 'read',
-    handle: (which, { context, consensus }) =>
-      explain(consensus.fsm.state, context.notify.config(), which, context.clock.wallMs()),
+    handle: (which, { caller, context, consensus }) => {
+      const { state } = consensus.fsm;
+      const access = caller.access();
+      access.require('node:read', which.node);
+      const id = state.catalog.check(which.node, which.check)?.serviceId ?? '';
+      if (!canReadService(access, id, state.catalog.service(which.node, id)?.name ?? ''))
+        throw access.denied('service:read', 'the service of this check');
+      return explain(state, context.notify.config(), which, context.clock.wallMs());
+    },
   },
   'notify.failed': {
     access: 'operator:read',

@@ -18,21 +18,18 @@ export const problemMethods = defineMethods(problemsRpc, {
       const { state } = consensus.fsm;
       const now = { elapsedMs: consensus.raftNode.elapsedMs, wallMs: context.clock.wallMs() };
       const all = listProblems(state, now);
-      const notifications = notificationsOf(state, all, context.notify.config(), now);
+      const notifications = notificationsOf(state, all, context.notify.config(), now, access.readsAll);
       const open = all
         .filter((problem) => problem.ended === null && canRead(access, problem))
         .map((problem) => ({ ...withReadableCauses(access, problem), ...notifications(problem) }))
         .sort((a, b) => a.severity.localeCompare(b.severity) || b.sinceMs - a.sinceMs);
       const nodes = state.catalog.nodes().filter(({ name }) => access.allows('node:read', name));
-      const stoppedNodes = [...state.absentNodes.keys()]
-        .filter((name) => access.allows('node:read', name))
-        .sort();
+      const stoppedNodes = [...state.absentNodes.keys()].filter((name) => access.allows('node:read', name));
       const count = (wanted: string) => nodes.filter((row) => row.state === wanted).length;
       return {
         problems: open,
         nodes: { alive: count('alive'), expected: count('alive') + count('failed') + stoppedNodes.length },
         services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
-        stoppedNodes,
       };
     },
   },

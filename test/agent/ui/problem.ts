@@ -14,6 +14,7 @@ export function problem(fields: Partial<ApiProblem> = {}): ApiProblem {
     Labels: {},
     Since: '2026-12-21T03:12:00.000Z',
     Output: '',
+    Causes: [],
     Paused: '',
     Expected: false,
     Notified: [],

@@ -89,3 +89,10 @@ test('a built-in check has no start period and takes no service out of discovery
   cluster.addCheck('web', '_agent_disk', { status: 'critical' });
   expect(cluster.open()).toMatchObject([{ check: '_agent_disk', isStarting: false }]);
 });
+
+test('the removal of a built-in check is a recovery', () => {
+  const cluster = new ProblemsHarness();
+  cluster.addCheck('web', '_agent_disk', { status: 'critical', output: 'full' });
+  cluster.send('web', { kind: 'check.remove', check: '_agent_disk' });
+  expect(cluster.list()).toMatchObject([{ ended: { status: 'passing', output: '' } }]);
+});

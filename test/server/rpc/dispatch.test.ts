@@ -99,7 +99,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'notify.failed': [readers, {}],
   'notify.retry': [operators, {}],
   'notify.status': [readers, {}],
-  'notify.explain': [readers, { node: 'web-1', check: '' }],
+  'notify.explain': [managers, { node: 'web-1', check: '' }],
   'outage.list': [agents, {}],
   'node.leaving': [ownNode, member],
   'node.retire': [operators, { node }],

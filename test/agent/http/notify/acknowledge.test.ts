@@ -22,6 +22,12 @@ test('a failing check can be acknowledged, by link only with a valid signature',
   const clicked = await harness.request('POST', link, undefined, { Origin: 'null' });
   expect(clicked.text).toBe('This link is not valid.');
   expect((await harness.request('GET', '/v1/notify/ack')).status).toBe(400);
+  const origins = await Promise.all(
+    ['GET', 'POST', 'PUT'].map(async (method) =>
+      (await fetch(harness.url + link, { method })).headers.get('access-control-allow-origin'),
+    ),
+  );
+  expect(origins).toEqual(['*', '*', null]);
   const injected = await harness.request('GET', '/v1/notify/ack?incident=%3Cb%3E');
   expect(injected.text).not.toContain('<b>');
 });

@@ -1,15 +1,17 @@
 /** All views of the list of problems, with a real server and access control. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { isExpectedProblem } from '../../../../agent/http/notify/problems.ts';
 import type { ApiProblemList } from '../../../../agent/http/notify/problems-schemas.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
 import { until } from '../../../e2e/agents.ts';
+import { ProblemsHarness } from '../../../server/problems/harness.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../../cli/harness.ts';
 
 const secret = '11111111-2222-3333-4444-555555555555';
 const harness = new AgentHarness(afterAll);
-const request = (method: 'GET' | 'PUT', path: string) =>
-  harness.request(method, path, undefined, { 'X-Consul-Token': secret });
+const request = (method: 'GET' | 'PUT', path: string, body?: object) =>
+  harness.request(method, path, body, { 'X-Consul-Token': secret });
 const list = async () => (await request('GET', '/v1/problems')).json<ApiProblemList>().Problems;
 
 async function run(line: string): Promise<string> {
@@ -23,6 +25,7 @@ beforeAll(async () => {
 services:
   - {name: shop, check: {id: http, ttl: 1h, status: passing}}
   - {name: search, min_passing: 2}
+checks: [{id: app, ttl: 1h, status: passing, affects_discovery: false, depends_on: [{service: shop}]}]
 status_page: {groups: [{name: Web, services: [{service: shop}, {service: search}]}]}
 notify:
   receivers: [{name: ops, type: exec, args: ["true"]}, {name: boss, type: exec, args: ["true"]}]
@@ -42,6 +45,7 @@ test('without a token the list is an error, not "Everything is passing"', async 
 });
 
 test('the command, the metrics and the status page show the same failure', async () => {
+  expect(await run('problems')).toMatch(/^\d problems?, \d services? failing/);
   expect(await run('problems')).toMatch(/critical +web-1\/http .*service shop.*\n +refused\n +Notified ops/);
   expect(await run('problems')).toMatch(/critical +service shop.*\n.*0 of 1.*\n.*on web-1 is critical/);
   expect((await request('GET', '/metrics')).text).toContain(
@@ -57,6 +61,20 @@ test('notify explain names the receivers and the escalation, and says what reach
   expect(out).toMatch(/critical +boss +routes\[0\] +never +after 15m.*unless acknowledged\n/);
   expect(out).toContain('Nobody is notified of the status warning');
   expect(await run('notify explain web-1')).toContain('Nobody is notified of the status critical');
+  expect(await run('notify explain web-1')).toContain('if a service then has too few instances: ops, boss');
+});
+
+test.each([
+  ['node', 'node "web-1" { policy = "read" }', 403],
+  ['service', 'service "shop" { policy = "read" }', 403],
+  ['both', 'node "web-1" { policy = "read" }\nservice "shop" { policy = "read" }', 200],
+])('notify explain needs to read the node and the service: %s', async (Name, rules, status) => {
+  await request('PUT', '/v1/acl/policy', { Name, Rules: `operator = "read"\n${rules}` });
+  const { SecretID } = (await request('PUT', '/v1/acl/token', { Policies: [{ Name }] })).json<{
+    SecretID: string;
+  }>();
+  const path = `/v1/notify/explain?node=web-1&check=http&token=${SecretID}`;
+  expect((await harness.request('GET', path)).status).toBe(status);
 });
 
 test('a check and a service are acknowledged by the names in the list', async () => {
@@ -65,6 +83,9 @@ test('a check and a service are acknowledged by the names in the list', async ()
   expect((await list()).map(({ AcknowledgedBy }) => AcknowledgedBy)).toEqual(
     expect.arrayContaining(['Ada', 'Bob']),
   );
+  await run('ack shop --by Cy');
+  const shop = (await list()).filter(({ ServiceName }) => ServiceName === 'shop');
+  expect(shop.map(({ AcknowledgedBy }) => AcknowledgedBy)).toEqual(['Cy', 'Cy']);
 });
 
 test.each([
@@ -82,3 +103,27 @@ test.each([
     if (undo !== '') await run(undo);
   },
 );
+
+test('a problem that is held back names its parent', async () => {
+  await request('PUT', '/v1/agent/check/fail/app');
+  const app = await until('it is listed', async () =>
+    (await list()).find(({ CheckID }) => CheckID === 'app'),
+  );
+  expect(app.Withheld?.Text).toBe('consequence of check http on web-1');
+});
+
+test.each([
+  [1, true],
+  [15, false],
+])('a failure of %i s before a deregistration is expected: %s', (seconds, isExpected) => {
+  const cluster = new ProblemsHarness();
+  cluster.register('web', 'a', 'passing');
+  cluster.set('web', 'a', 'critical');
+  cluster.wait(seconds);
+  cluster.deregister('web', 'a');
+  cluster.wait(10);
+  const listed = cluster
+    .open()
+    .map((problem) => ({ ...problem, notified: [], withheld: null, acknowledgedBy: '' }));
+  expect(listed.map(isExpectedProblem)).toEqual([isExpected, isExpected]);
+});

@@ -2,9 +2,12 @@ import { once } from 'node:events';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { allRoutes } from '../../../../agent/http/routes.ts';
+import { currentStatus } from '../../../../agent/http/ui/status-page.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
+import { serviceCounts } from '../../../../server/problems/service-counts.ts';
 import { until } from '../../../e2e/agents.ts';
 import { freePort } from '../../../ports.ts';
+import { ProblemsHarness } from '../../../server/problems/harness.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 
 const secret = '11111111-2222-3333-4444-555555555555';
@@ -77,4 +80,21 @@ test.each([
   ['start: 2026-01-02T10:00:00Z, end: 2026-01-01T10:00:00Z', /end.*must not be before start/],
 ])('an incident with %s is rejected', async (times, message) => {
   await expect(publish(`status_page: {incidents: [{title: Outage, ${times}}]}`)).rejects.toThrow(message);
+});
+
+test('instances on hosts that were shut down count as down until the hosts are retired', () => {
+  const cluster = new ProblemsHarness();
+  const status = () =>
+    currentStatus(
+      'shop',
+      { problems: [], nodes: { alive: 0, expected: 0 }, services: serviceCounts(cluster.fsm.state) },
+      'passing',
+    );
+  for (const node of ['a', 'b']) cluster.register(node, 'shop', 'passing');
+  cluster.shutDown('a');
+  expect(status()).toBe('degraded');
+  cluster.apply({ kind: 'node.retire', v: 1, node: 'a', isLeaving: false });
+  expect(status()).toBe('passing');
+  cluster.shutDown('b');
+  expect(status()).toBe('critical');
 });

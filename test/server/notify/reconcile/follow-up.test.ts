@@ -164,3 +164,17 @@ test('a receiver that has lost its route learns that a flapping check keeps fail
   run.disk('critical', 200);
   expect(run.titles()).toContain(critical);
 });
+
+test('a recovery without output does not repeat that of the failure', () => {
+  const run = new Scenario();
+  run.disk('critical', 10, 'full');
+  run.disk('passing', 10);
+  expect(run.sent.map(({ alerts }) => alerts[0]!.output)).toEqual(['full', '']);
+});
+
+test('the notification of a check of a node names the services that fail because of it', () => {
+  const run = new Scenario();
+  run.instance('a', 'passing');
+  run.disk('critical', 10);
+  expect(run.sent.map(({ context }) => context)).toEqual(['Services that fail because of it: shop']);
+});

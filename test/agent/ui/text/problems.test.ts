@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { headlineOf, outputOf } from '../../../../agent/http/notify/problem-text.ts';
-import { noProblems, problem } from '../../ui/problem.ts';
+import { headlineOf, outputOf } from '../../../../agent/ui/text/problems.ts';
+import { noProblems, problem } from '../problem.ts';
 
 test.each([
   ['nothing', 'Everything is passing', {}],
@@ -12,6 +12,16 @@ test.each([
   ],
   ['a silenced problem', 'No open problems', { Problems: [problem({ Expected: true })] }],
   ['an acknowledged problem', '1 problem', { Problems: [problem({ AcknowledgedBy: 'Ada' })] }],
+  [
+    'a check and its service',
+    '1 problem, 1 service failing',
+    { Problems: [problem({ ID: 'a' }), problem({ Kind: 'service', Causes: ['a'] })] },
+  ],
+  [
+    'a service whose cause is silenced',
+    '1 problem',
+    { Problems: [problem({ ID: 'a', Expected: true }), problem({ Kind: 'service', Causes: ['a'] })] },
+  ],
   ['a token that reads no node', 'No nodes are visible', { Nodes: { Alive: 0, Expected: 0 } }],
 ])('with %s the headline is "%s"', (_, headline, fields) => {
   expect(headlineOf({ ...noProblems, ...fields })).toBe(headline);
@@ -20,5 +30,11 @@ test.each([
 test('the output of a host that was shut down is marked as old', () => {
   expect(outputOf(problem({ Paused: 'left', Output: 'full' }))).toBe(
     'The agent was shut down. Last output: full',
+  );
+});
+
+test('a service without instances does not name a check that is gone', () => {
+  expect(outputOf(problem({ Kind: 'service', Paused: 'deregistered', Output: 'http is critical' }))).toBe(
+    'No instance is registered now.',
   );
 });
