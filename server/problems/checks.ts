@@ -90,13 +90,16 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
   const { node, check } = subject;
   const row =
     state.problems.get(node)?.get(check) ??
-    rowsOf(state, node).find(
-      (other) =>
-        other.subject.serviceName === subject.serviceName &&
-        other.subject.checkName === subject.checkName &&
-        (other.paused === 'deregistered' || (other.ended?.status === '' && isStarting(other))) &&
-        catalog.check(node, other.subject.check) === undefined,
-    );
+    // The newest, or a crash loop would take turns between two problems.
+    rowsOf(state, node)
+      .sort((a, b) => b.countedElapsedMs - a.countedElapsedMs)
+      .find(
+        (other) =>
+          other.subject.serviceName === subject.serviceName &&
+          other.subject.checkName === subject.checkName &&
+          (other.paused === 'deregistered' || (other.ended?.status === '' && isStarting(other))) &&
+          catalog.check(node, other.subject.check) === undefined,
+      );
   if (row === undefined) return;
   if (row.subject.check !== check) deleteIn(state.problems, node, row.subject.check);
   put(change, { ...afterReturn(row, at), subject });

@@ -80,7 +80,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   if (known !== undefined && isFailing(known) && known.status === failure.status) {
     return put(change, { ...known, ...failure, output, start: before!.start });
   }
-  const row = before ?? newRow(change, failure, at);
+  const row = before ?? { ...newRow(change, failure, at), ...(known && { key: known.key }) };
   const isCritical = failure.status !== 'warning';
   const isWorse = row.ended !== null || (isCritical && row.status === 'warning');
   // As with failures, only critical times that are close together add up.

@@ -34,8 +34,8 @@ const bugs: readonly Mutant[] = [
     name: 'no-start-period',
     bug: 'a healthy deployment is notified',
     file: 'server/notify/suppression/suppression.ts',
-    from: 'if (problem.isStarting) return starting;',
-    to: '',
+    from: 'problem.isStarting',
+    to: 'false',
   },
 ];
 

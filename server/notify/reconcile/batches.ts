@@ -106,14 +106,14 @@ function isRecent({ now }: Pass, atMs: number): boolean {
 }
 
 /** If many nodes or one check on many nodes have failed: the ids of the few other problems. They do not wait. */
-function unrelatedOf({ input }: Pass, times: FoundNews['times']): Set<string> {
-  const { min } = input.config.outage;
+function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
+  const { min } = pass.input.config.outage;
   const byName = groupBy(times, ({ problem }) => problem.checkName);
   const [most = [], ...others] = [...byName.values()].sort((a, b) => b.length - a.length);
   const ids = others.flat().map(({ problem }) => problem.id);
   // In the first seconds, the other checks of the same outage are few too.
-  const hasLasted = input.now.elapsedMs - earliest(most, ({ atMs }) => atMs) >= holdMs;
-  return new Set(hasLasted && most.length >= 2 * min && ids.length < min ? ids : []);
+  const hasLasted = most.length >= 2 * min && pass.hasReached(earliest(most, ({ atMs }) => atMs) + holdMs);
+  return new Set(hasLasted && ids.length < min ? ids : []);
 }
 
 /** When the newest burst ends unless more nodes fail; `-never` if there was none. */

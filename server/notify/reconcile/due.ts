@@ -2,7 +2,7 @@
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { earliest, never } from '../now.ts';
-import { defaultDelayMs, type Target, waitMsOf } from '../routing.ts';
+import { activeTargets, defaultDelayMs, type Target, waitMsOf } from '../routing.ts';
 import { hasParent } from '../suppression/dependencies.ts';
 import type { Membership, Pass } from './pass.ts';
 import type { Due, Progress } from './types.ts';
@@ -186,7 +186,9 @@ function delayLeftMs(pass: Pass, problem: Problem, target: Target, severity: Sev
 
 /** A cause of a service's problem that the receiver gets no later. A route that asks for services gets both. */
 export function notifiedCause(pass: Pass, problem: Problem, target: Target): Problem | undefined {
-  if (target.route.match.kind !== undefined) return undefined;
+  if (problem.causes.length === 0) return undefined;
+  const targets = activeTargets(pass.targets(problem), target.receiver, pass.now.wallMs);
+  if (targets.some(({ route }) => route.match.kind !== undefined)) return undefined;
   return decisiveCauses(pass, problem).find((cause) => {
     const isOver = problem.ended !== null;
     const other = pass.target(cause, target.receiver, isOver ? 'critical' : cause.severity);

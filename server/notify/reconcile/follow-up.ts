@@ -90,8 +90,9 @@ export function followUp(pass: Pass, receiver: ReceiverInput, incident: Incident
   // This limits the queue of a receiver that is down.
   if (isWaiting && incident.kind === 'combined') return incident;
   const recovered = incident.members.filter(
-    ({ current, flapping, changedMs }) =>
-      current === null && (flapping === 'no' || pass.hasReached(changedMs + steadyMs)),
+    ({ current, flapping, changedMs, alert }) =>
+      current === null &&
+      (flapping === 'no' || isDeregistered(pass, alert) || pass.hasReached(changedMs + steadyMs)),
   );
   if (recovered.length === incident.members.length) return resolve(pass, receiver, incident);
   const failing = incident.members.filter(({ current }) => current !== null);
@@ -103,6 +104,14 @@ export function followUp(pass: Pass, receiver: ReceiverInput, incident: Incident
     repeat(pass, incident, failing);
   if (changed === null) refresh(pass, receiver, incident);
   return changed ?? incident;
+}
+
+/** Such a check cannot flap any more. A later `steady` would be taken for news about the instance that has replaced it. */
+function isDeregistered({ input }: Pass, { node, service }: Member['alert']): boolean {
+  const { catalog } = input.state;
+  return (
+    service !== '' && catalog.node(node)?.state === 'alive' && catalog.service(node, service) === undefined
+  );
 }
 
 function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident | null {

@@ -137,7 +137,10 @@ export class Model {
     this.#setSeverity(subject, isDown ? 'critical' : '');
     // With only stopped hosts and maintenance, its problem may stay open or end.
     if (causes.length === 0) subject.healthyS = this.nowS;
-    subject.may = causes.some(({ may }) => may);
+    // A crash loop that moves from host to host has no start period of its own each time.
+    const isLoop = ({ service, removedS }: Subject) =>
+      service === subject.service && removedS >= subject.changedS - slowRestartS;
+    subject.may = causes.some(({ may, hasPassed }) => may || (!hasPassed && this.#subjects.some(isLoop)));
     subject.must = subject.may && causes.every(({ must, acknowledged }) => must && acknowledged === '');
     return causes;
   }
@@ -145,7 +148,7 @@ export class Model {
   #setSeverity(subject: Subject, severity: string): void {
     if (severity !== subject.severity) subject.changedS = this.nowS;
     subject.severity = severity;
-    if (this.nowS - subject.failedS > longS) subject.failingS = 0;
+    if (this.nowS - subject.failedS > (subject.hasPassed ? longS : slowRestartS)) subject.failingS = 0;
     if (subject.failingS === 0 || (severity === 'critical' && subject.acknowledged === 'warning'))
       subject.acknowledged = '';
     subject[severity === '' ? 'healthyS' : 'failedS'] = this.nowS;
@@ -171,6 +174,7 @@ export class Model {
       view.groupS = Math.max(view.groupS, group ? group.waitS + group.intervalS : 0);
     const isHeld = !subject.must || subject.acknowledged !== '';
     if (isHeld || (routes.length > 0 && (!route || nowS - subject.changedS < delayS))) view.freeS = nowS;
+    if (isHeld) view.mustS = never;
     if (isHeld || route === undefined || subject.severity !== 'critical') return;
     const getsCause = (other: string) => causes.some((cause) => this.#routes(cause, other).length > 0);
     if (!route.match.kind && getsCause(to)) return;

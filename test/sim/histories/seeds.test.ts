@@ -3,9 +3,12 @@ import { expect, test } from 'vitest';
 import { randomHistory } from './random-history.ts';
 import { runHistory } from './run-history.ts';
 
+/** Each has found a bug. They are other histories after a change of `random-history.ts` or `random-host.ts`. */
+const pastFailures = [2709, 5011, 5197, 5370, 7653];
+
 test('receivers are told what is wrong in random histories, and nothing else', async () => {
   const kinds = new Set<string>();
-  for (let seed = 1; seed <= 200; seed++) {
+  for (const seed of [...Array(200).keys(), ...pastFailures]) {
     const { violations, messages } = await runHistory(randomHistory(seed, 600));
     expect(violations, `repeat with: npm run sim -- --history --seed ${seed}`).toEqual([]);
     for (const { kind } of messages) kinds.add(kind);
