@@ -196,6 +196,8 @@ export function notifiedCause(pass: Pass, problem: Problem, target: Target): Pro
     if (isOver || pass.memberships(cause).some(({ incident }) => incident.receiver === target.receiver))
       return true;
     if (cause.ended !== null || cause.paused !== '' || pass.suppression(cause) !== null) return false;
+    // It may be a part of stopping the instance.
+    if (!pass.hasReached(pass.now.elapsedMs + defaultDelayMs - cause.failingMs)) return true;
     // Causes can follow each other so that none of them outlasts its delay.
     const ownLeftMs = Math.max(0, delayLeftMs(pass, problem, target, 'critical'));
     return delayLeftMs(pass, cause, other, cause.severity) <= ownLeftMs + beforeParentMs;

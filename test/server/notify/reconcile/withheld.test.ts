@@ -83,3 +83,16 @@ test('a parent service with 600 failed instances withholds its consequences, and
   expect(run.titles()).toEqual([]);
   expect(reads).toHaveBeenCalledOnce();
 });
+
+test('a service that has just recovered is not notified when its instance is critical while it stops', () => {
+  const run = new Scenario({ receiver: 'ops', delay: '30s' });
+  run.instance('a', 'passing');
+  run.disk('critical', 100);
+  run.disk('passing', 10);
+  run.titles();
+  run.instance('a', 'critical');
+  run.seconds(0.2);
+  run.record({ kind: 'service.remove', service: 'a' });
+  run.seconds(60);
+  expect(run.titles()).toEqual([]);
+});
