@@ -67,7 +67,7 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
     api: ownApi(config, host.httpsCertificates),
   });
   const reloader = makeReloader(context, parts, watches, autoReload);
-  const leaveGossip = gossipLeave(cluster, connection.reporter);
+  const leaveGossip = gossipLeave(cluster, connection.reportLeave);
   const agent: Agent = {
     stop: async (failure = null) => {
       try {

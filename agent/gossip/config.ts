@@ -64,6 +64,8 @@ export interface GossipConfig {
   readonly queueMax: number;
   /** The tag that marks rollcall agents; its value is the version of the protocol extension. */
   readonly rollcallTag: string;
+  /** The tag that only rollcall servers have. */
+  readonly serverTag: string;
 }
 
 const lan: GossipConfig = {
@@ -101,6 +103,7 @@ const lan: GossipConfig = {
   recentMessagesMax: 512,
   queueMax: 4_096,
   rollcallTag: 'rc_gossip',
+  serverTag: 'rc_port',
 };
 
 const wan: GossipConfig = {

@@ -84,13 +84,14 @@ export class Gossip {
 
   /** Broadcasts Serf's leave intent, then memberlist's dead message, as Serf does. `onDone` when both were sent. */
   leave(onDone: () => void): void {
-    const { config, localNode, localUpdates, serf, serfMembers, timers } = this.#parts;
+    const { config, localNode, localUpdates, pushPulls, serf, serfMembers, timers } = this.#parts;
     this.#onLeft.push(onDone);
     if (localNode.status !== 'present') return;
     localNode.status = 'leaving';
     const isAlone = this.#isAlone();
     const end = () => {
       serfMembers.setStatus(localNode.number, 'left');
+      pushPulls.pushLeave();
       timers.after(isAlone ? 0 : config.leavePropagateMs, () => {
         for (const done of this.#onLeft.splice(0)) done();
       });

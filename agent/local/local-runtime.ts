@@ -62,6 +62,8 @@ export class LocalRuntime {
   readonly journal: Journal;
   readonly state: LocalState;
   readonly services: LocalServices;
+  /** When an earlier run last saved its state, in Unix milliseconds; 0 if none did. */
+  readonly lastRanMs: number;
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
   readonly #states: StoredValue<readonly SavedCheck[]>;
@@ -76,6 +78,7 @@ export class LocalRuntime {
     this.journal = journal;
     this.#clock = clock;
     this.#rows = rows;
+    this.lastRanMs = rows.read()?.savedMs ?? 0;
     this.#logger = logger;
     this.#refused = store.value('refused-records', { mode: 0o600 });
     this.#states = store.value<readonly SavedCheck[]>('checks');
@@ -205,6 +208,7 @@ export class LocalRuntime {
       checks: this.#keepsResults ? this.state.ownChecks() : [],
       journalId: this.journal.id,
       revision: this.journal.lastRevision,
+      savedMs: this.#clock.wallMs(),
     });
     this.#states.write(this.#keepsResults ? this.services.runner.save() : []);
   }

@@ -22,6 +22,8 @@ export interface PersistedRows {
   /** The newest journal record that they contain. Default: none. */
   readonly journalId?: string;
   readonly revision?: number;
+  /** Unix milliseconds. Default: unknown. */
+  readonly savedMs?: number;
 }
 
 export type StatusCause = 'check' | 'ttl' | 'stale' | 'operator';

@@ -67,7 +67,7 @@ export class ObservationReporter {
     }
   }
 
-  /** This agent leaves. Gossip says so by UDP only, and where that is blocked the stop would look like a failure. */
+  /** This agent leaves. Where the gossip port is blocked, the stop would look like a failure. */
   reportLeave(self: Member): void {
     this.#queue(this.#seen(self, 'left'), 0);
   }

@@ -13,7 +13,6 @@ import type { GossipKeys } from '../gossip-runtime/thread-messages.ts';
 import { makeAgentRpcHandlers } from '../server-client/callbacks.ts';
 import type { EmbeddedServer, ListeningServer } from '../server-client/embedded-server.ts';
 import { knownServers, otherDatacenterReason, SavedServers } from '../server-client/known-servers.ts';
-import type { ObservationReporter } from '../server-client/observation-reporter.ts';
 import { OwnNodeId } from '../server-client/own-node-id.ts';
 import type { KnownServer } from '../server-client/server-pool.ts';
 import { Uptime } from '../server-client/uptime.ts';
@@ -31,6 +30,7 @@ export interface ClusterParts {
   readonly nodeId: OwnNodeId;
   readonly savedServers: SavedServers;
   readonly retryJoin: RetryJoin;
+  readonly uptime: Uptime;
   /** RPC methods that servers call on this agent. */
   readonly handlers: Handlers;
   readonly keys: () => GossipKeys;
@@ -122,7 +122,7 @@ export async function startCluster(
   });
   running.onStop(() => gossipEvents.stop());
 
-  return { gossip, gossipEvents, messages, server, nodeId, savedServers, retryJoin, handlers, keys };
+  return { gossip, gossipEvents, messages, server, nodeId, savedServers, retryJoin, uptime, handlers, keys };
 }
 
 export function startRetryJoin(
@@ -144,7 +144,7 @@ export function startRetryJoin(
 /** Returns a function that tells the other members, at most once, that this agent leaves. */
 export function gossipLeave(
   { gossip, nodeId, retryJoin }: ClusterParts,
-  reporter: ObservationReporter,
+  reportLeave: () => void,
 ): (forGood: boolean) => Promise<void> {
   let hasLeft = false;
   return async (forGood) => {
@@ -152,7 +152,7 @@ export function gossipLeave(
     if (hasLeft || nodeId.check.isInUse) return;
     hasLeft = true;
     retryJoin.stop();
-    reporter.reportLeave(gossip.self());
+    reportLeave();
     await gossip.leave({ forGood });
   };
 }

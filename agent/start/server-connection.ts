@@ -6,6 +6,7 @@ import { AccessControl } from '../acl/access-control.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
 import { ObservationReporter } from '../server-client/observation-reporter.ts';
+import { type LastRun, OwnAbsences } from '../server-client/own-absences.ts';
 import type { ServerPool } from '../server-client/server-pool.ts';
 import { startPool } from '../server-client/start-pool.ts';
 import { AntiEntropy } from '../sync/anti-entropy.ts';
@@ -20,7 +21,8 @@ export interface ServerConnection {
   /** Null while access control is off. */
   readonly acl: AccessControl | null;
   readonly sync: AntiEntropy;
-  readonly reporter: ObservationReporter;
+  /** Tells the leader that this agent leaves, and stores that for the next start. */
+  readonly reportLeave: () => void;
 }
 
 /** Average number of client agents that remember an absence for the case that no server does. */
@@ -53,6 +55,20 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
   if (pool !== null) running.onStop(() => pool.stop());
   const rpc = server?.rpc ?? pool!;
   const reporter = reportOtherNodes(context, gossip, rpc, server);
+  const ownAbsences = new OwnAbsences({
+    clock,
+    rpc,
+    node: nodeName,
+    nodeId: identity.nodeId,
+    stored: local.store.value<LastRun>('last-run'),
+    lastRanMs: local.lastRanMs,
+    runningMs: parts.uptime.runningMs(),
+  });
+  running.onStop(() => ownAbsences.stop('failed'));
+  const reportLeave = () => {
+    ownAbsences.stop('left');
+    reporter.reportLeave(gossip.self());
+  };
   const sync = new AntiEntropy({
     clock,
     random,
@@ -82,7 +98,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
           isServer: server !== null,
           tokens: () => agentTokens.current(),
         });
-  return { rpc, acl, pool, sync, reporter };
+  return { rpc, acl, pool, sync, reportLeave };
 }
 
 /** Tells the servers not to expect this node back. The agent can also leave while they do not answer. */

@@ -8,7 +8,8 @@ import type { CommandBody } from '../fsm/command.ts';
 import type { ClusterState } from '../fsm/tables/cluster.ts';
 import { isExitRecorded, type NodeExitsState } from '../fsm/tables/node-exits.ts';
 import type { Json } from './commands.ts';
-import { timeOf } from './observation.ts';
+import { isSelfReport, timeOf } from './observation.ts';
+import { unknownMs } from './rules.ts';
 
 export interface AbsenceFacts {
   readonly absence: Observation;
@@ -46,10 +47,26 @@ const transitMs = 500;
 const reportMs = 60_000;
 
 /** Reasons not to write an absence. */
-const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
+type Objections = Readonly<Record<string, (facts: AbsenceFacts) => boolean>>;
+
+const toAnyReport: Objections = {
   'it is about another node, or one that is absent now': ({ absence, row }) =>
     row?.id !== absence.nodeId || row.state !== 'alive',
   'the log has it': (facts) => isExitRecorded(facts.exits, facts.absence.node, timesOf(facts)),
+};
+
+const toSelfReport: Objections = {
+  ...toAnyReport,
+  'a leader would have noticed it, unless it was a quick restart': (facts) => {
+    const { goneMs, returnedMs } = timesOf(facts);
+    return !facts.leaderless.some(
+      ([fromMs, untilMs]) => fromMs <= returnedMs && goneMs <= untilMs + unknownMs,
+    );
+  },
+};
+
+const toWitness: Objections = {
+  ...toAnyReport,
   'the agent ran all the time, so the observer was cut off from it': ({ absence, uptimeMs }) =>
     uptimeMs !== null && uptimeMs > absence.fromAgoMs + refuteMs,
   'this server led at that time': (facts) =>
@@ -95,6 +112,7 @@ const objections: Readonly<Record<string, (facts: AbsenceFacts) => boolean>> = {
 export function decideAbsence(facts: AbsenceFacts): CommandBody | null {
   const { node, nodeId, state, untilAgoMs, evidence } = facts.absence;
   if (untilAgoMs === null || (state !== 'failed' && state !== 'left')) return null;
+  const objections = isSelfReport(facts.absence) ? toSelfReport : toWitness;
   if (Object.values(objections).some((applies) => applies(facts))) return null;
   return {
     kind: 'node.absence',

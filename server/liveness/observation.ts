@@ -31,6 +31,11 @@ export function saysUp({ state, untilAgoMs }: Observation): boolean {
   return state === 'alive' || state === 'suspect' || untilAgoMs !== null;
 }
 
+/** An agent reports the time before one of its own starts. */
+export function isSelfReport({ node, observer, untilAgoMs }: Observation): boolean {
+  return observer === node && untilAgoMs !== null;
+}
+
 /** Unix milliseconds for a command. */
 export function timeOf(agoMs: number, wallMs: number): number {
   return Math.round(Math.max(0, wallMs - agoMs));

@@ -3,10 +3,13 @@ import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Observation } from '../../proto/rpc.ts';
 import { type AbsenceFacts, decideAbsence } from './absence-rules.ts';
 import type { LivenessContext } from './context.ts';
+import { isSelfReport } from './observation.ts';
 import { askServers } from './verify.ts';
 
 /** Time for an agent to connect to a server after its return, or after an election. */
 const connectMs = 60_000;
+/** Time for other members to report an absence. They go first, because they have evidence and know when a crash happened. */
+const witnessMs = 20_000;
 
 export class PastAbsences {
   readonly #context: LivenessContext;
@@ -40,6 +43,8 @@ export class PastAbsences {
   /** Null if it has to be tried again. */
   async #verify(facts: AbsenceFacts): Promise<AbsenceFacts | null> {
     const { node, untilAgoMs } = facts.absence;
+    if (isSelfReport(facts.absence))
+      return Math.min(untilAgoMs ?? 0, facts.leadingMs) < witnessMs ? null : facts;
     // Also for a leave: gossip can bring an old one again. Agents of Consul and Serf cannot be asked.
     const asksAgent = this.#context.gossip.member(node)?.isRollcall !== false;
     const [{ answers, isEnough }, uptimeMs] = await Promise.all([

@@ -32,6 +32,14 @@ export class NodeStates {
     return { type: 'pushPull', join, nodes, userState: serf.encodeState(scope) };
   }
 
+  /** A message with this node alone. */
+  own(): PushPull {
+    return this.local(false, {
+      includes: ({ name }) => name === this.#options.localNode.name,
+      events: false,
+    });
+  }
+
   /**
    * Merges `nodes`, which are all nodes of the message or a part of them. Incompatible members are skipped. Returns null, or the
    * reason why nothing was merged: every alive member of the message is incompatible.

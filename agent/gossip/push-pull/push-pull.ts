@@ -18,6 +18,9 @@ export interface PushPullsOptions extends GossipCore {
   readonly digestSync: DigestSync;
 }
 
+/** Members of each kind, servers and client agents, that get a leave over TCP. */
+const leaveTargets = 5;
+
 export class PushPulls {
   readonly #options: PushPullsOptions;
   #timer: Timer | null = null;
@@ -49,11 +52,28 @@ export class PushPulls {
     });
   }
 
+  /** Sends only the state of this node, which has left. Where UDP is blocked, its stop would otherwise look like a failure. */
+  pushLeave(): void {
+    const { config, members, nodeStates, streamRequests } = this.#options;
+    const agents = [...members.order]
+      .filter((number) => members.isReachable(number))
+      .map((number) => members.record(number))
+      .filter(({ tags }) => tags.has(config.rollcallTag));
+    const message = nodeStates.own();
+    // Client agents too, because all servers may be down.
+    for (const isServer of [true, false]) {
+      const targets = agents.filter(({ tags }) => tags.has(config.serverTag) === isServer);
+      for (const { endpoint } of targets.slice(0, leaveTargets))
+        streamRequests.request(endpoint, message, config.leavePropagateMs, () => {});
+    }
+  }
+
   /** The reply is made before the request is merged, so it has only what this node knew itself. */
   serve(request: PushPull): StreamMessage {
     const { counters, nodeStates } = this.#options;
     counters.add('push_pulls_served');
-    const reply = nodeStates.local(request.join);
+    const isLeave = request.nodes.length === 1 && request.nodes[0]!.state === 'left';
+    const reply = isLeave ? nodeStates.own() : nodeStates.local(request.join);
     nodeStates.mergeRemote(request, request.nodes, false);
     return reply;
   }

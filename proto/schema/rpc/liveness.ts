@@ -22,7 +22,7 @@ const observation = z.object({
   fromAgoMs: count,
   /** When the node returned. Null while the state lasts. */
   untilAgoMs: count.nullable(),
-  /** Node name. The node itself, if it has announced that it exits because of an error. */
+  /** Node name. The node itself, if it has announced that it exits because of an error, or reports its own absence. */
   observer: name,
   /** Null unless the observer itself declared the failure. */
   evidence,

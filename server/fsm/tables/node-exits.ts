@@ -14,8 +14,11 @@ const nodeExit = z.object({
   elapsedMs: z.number(),
   /** Unix milliseconds of this exit and earlier ones, newest first, so that an absence that is reported late is not recorded twice. */
   endedMs: z.array(z.number()).readonly(),
-  /** From the exit to the return in the log, in Unix milliseconds. An observer may have noticed that exit at any time in between. */
-  lastAbsence: z.tuple([z.number(), z.number()]).readonly().optional(),
+  /** From exit to return, in Unix milliseconds, newest first. An observer may have noticed the exit at any time in between. */
+  absences: z
+    .array(z.tuple([z.number(), z.number()]).readonly())
+    .readonly()
+    .optional(),
 });
 export type NodeExit = Readonly<z.infer<typeof nodeExit>>;
 
@@ -52,7 +55,7 @@ export const nodeExitsTable = defineTable({
     const isReturn = (Kind === 'node.recovered' || Kind === 'node.joined') && Cause !== 'late';
     const exit = isReturn ? nodeExits.get(Node) : undefined;
     if (exit === undefined) return false;
-    nodeExits.set(Node, { ...exit, lastAbsence: [exit.endedMs[0]!, timeMs] });
+    nodeExits.set(Node, withReturn(exit, timeMs));
     return true;
   },
 });
@@ -61,8 +64,16 @@ export const nodeExitsTable = defineTable({
 const spreadMs = 6_000;
 /** An exit is verified at most this long before it is written. One that is written later after a return is a new one. */
 const verifiedMs = 3_000;
+/** A reported time is too late by the time that the report took. */
+const transitMs = 1_000;
 /** Number of exits per node whose times are stored. */
 const endsMax = 16;
+const absencesMax = 8;
+
+function withReturn(exit: NodeExit, returnedMs: number): NodeExit {
+  const absence = [exit.endedMs[0]!, returnedMs] as const;
+  return { ...exit, absences: [absence, ...(exit.absences ?? [])].slice(0, absencesMax) };
+}
 
 /** Whether the event log already has an exit of this node between the two times, in Unix milliseconds of the leader's clock. */
 export function isExitRecorded(
@@ -70,8 +81,8 @@ export function isExitRecorded(
   node: string,
   { goneMs, returnedMs }: { readonly goneMs: number; readonly returnedMs: number },
 ): boolean {
-  const { endedMs = [], lastAbsence } = nodeExits.get(node) ?? {};
-  if (lastAbsence !== undefined && lastAbsence[0] <= goneMs && goneMs <= lastAbsence[1]) return true;
+  const { endedMs = [], absences = [] } = nodeExits.get(node) ?? {};
+  if (absences.some(([fromMs, untilMs]) => fromMs <= goneMs && goneMs <= untilMs + transitMs)) return true;
   return endedMs.some((timeMs) => timeMs >= goneMs - spreadMs && timeMs <= returnedMs + verifiedMs);
 }
 
@@ -91,7 +102,7 @@ export function recordExit(
 
 /** For an absence that is written late. An observer that noticed its start much later has still seen the same end. */
 export function recordReturn({ state }: Change<NodeExitsState>, node: string, returnedMs: number): void {
-  const exit = state.nodeExits.get(node)!;
+  const exit = withReturn(state.nodeExits.get(node)!, returnedMs);
   // Not the return itself, or a new absence some seconds after it would count as recorded.
   const timeMs = Math.max(exit.endedMs[0]!, returnedMs - spreadMs / 2);
   state.nodeExits.set(node, { ...exit, endedMs: [timeMs, ...exit.endedMs].slice(0, endsMax) });

@@ -250,3 +250,23 @@ test('an exit five seconds after a return does not hide the absence before it', 
   await new PastAbsences(context).receive([absenceOf(32_000, 8_000)], true);
   expect(harness.newEvents()).toHaveLength(2);
 });
+
+test('what an agent reports about itself is not written for a time with a leader', async () => {
+  await new PastAbsences(context).receive([{ ...absenceOf(30_000, 30_000), observer: 'web' }], false);
+  expect(harness.newEvents()).toEqual([]);
+});
+
+test('what an agent reports about itself waits for other members, and is not added to their report', async () => {
+  harness.timeMs = clock.wallMs();
+  const leaderlessSinceMs = clock.wallMs() - 200_000;
+  harness.commit({ kind: 'leader.elected', v: 1, node: 's2', nodeId: 'id-s2', term: 2, leaderlessSinceMs });
+  harness.newEvents();
+  absences = new PastAbsences(context);
+  const report = (agoMs: number) =>
+    absences.receive([{ ...absenceOf(agoMs, agoMs), observer: 'web' }], false);
+  await expect(report(30_000)).rejects.toMatchObject({ code: 'BUSY' });
+  await absences.receive([absenceOf(90_000, 10_000)], true);
+  await clock.settleFor(30_000);
+  await report(60_000);
+  expect(harness.newEvents()).toHaveLength(2);
+});

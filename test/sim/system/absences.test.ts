@@ -92,3 +92,30 @@ test('a suspicion that times out during a probe of the closed port still ends in
   const states = system.hosts.filter(({ up }) => up).map(({ api }) => api!.membership.member('a1')?.state);
   expect(new Set(states)).toEqual(new Set(['failed']));
 });
+
+test('a clean stop is no failure while UDP is blocked and there is no quorum', async () => {
+  const { system, clock, exitsOfClients } = await start();
+  const killed = system.servers.slice(1);
+  const repair = system.cut(system.hosts, system.hosts, { traffic: ['gossip-udp'] });
+  for (const server of killed) server.end('kill');
+  system.clients[0]!.stop();
+  await clock.settleFor(20_000);
+  repair();
+  for (const server of killed) server.start();
+  await clock.settleFor(40_000);
+  expect(exitsOfClients()).toEqual(['a1 left']);
+});
+
+test('absences that no running member has seen are logged once, and a quick restart after them is not', async () => {
+  const { system, clock, exitsOfClients } = await start();
+  const stopped = system.clients[0]!;
+  for (const host of system.hosts) if (host !== stopped) host.end('power');
+  stopped.stop();
+  await clock.settleFor(30_000);
+  stopped.start();
+  await clock.settleFor(25_000);
+  stopped.end('kill');
+  for (const host of system.hosts) host.start();
+  await clock.settleFor(60_000);
+  expect(exitsOfClients()).toEqual(['a1 left', 'a2 failed', 'a3 failed', 'a4 failed']);
+});
