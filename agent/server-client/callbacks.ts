@@ -14,7 +14,7 @@ export function makeAgentRpcHandlers(
   node: string,
   local: Pick<LocalServices, 'checks' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
   nodeId: Pick<NodeIdCheck, 'answer'>,
-  { token, uptime }: { token(): string | undefined; readonly uptime: Pick<Uptime, 'runningMs'> },
+  { token, uptime }: { token(): string | undefined; readonly uptime: Pick<Uptime, 'report'> },
 ): Handlers {
   return {
     calls: {
@@ -28,7 +28,7 @@ export function makeAgentRpcHandlers(
       },
       'agent.uptime': async (params, peer) => {
         checkRequest(node, params.node, peer);
-        return { runningMs: uptime.runningMs() };
+        return uptime.report();
       },
       'agent.run': async (params, peer) => {
         checkRequest(node, params.node, peer);

@@ -1,18 +1,31 @@
 /** For how long this agent has run without a pause. The leader asks that before it logs a past absence that a member reports. */
 import type { Clock, Timer } from '../../proto/host.ts';
+import type { RpcCalls } from '../../proto/rpc.ts';
+import type { StoredValue } from '../local/registrations.ts';
 
 const intervalMs = 4_000;
 /** A timer that is later than this shows a pause. */
 const lateMs = 1_000;
+const earlierMax = 8;
+
+/** Times without a pause or restart, in Unix milliseconds. */
+export interface Runs {
+  readonly sinceMs: number;
+  readonly earlier: ReadonlyArray<readonly [fromMs: number, untilMs: number]>;
+}
 
 export class Uptime {
   readonly #clock: Clock;
+  readonly #runs: StoredValue<Runs>;
   #sinceMs: number;
   #last: { readonly nowMs: number; readonly wallMs: number };
   #timer: Timer | undefined;
 
-  constructor(clock: Clock) {
+  /** `lastRanMs`: Unix milliseconds at which the previous process is known to have run. */
+  constructor(clock: Clock, runs: StoredValue<Runs>, lastRanMs: number) {
     this.#clock = clock;
+    this.#runs = runs;
+    this.#beginRun(lastRanMs);
     this.#sinceMs = clock.nowMs();
     this.#last = { nowMs: clock.nowMs(), wallMs: clock.wallMs() };
     this.#tick();
@@ -23,13 +36,32 @@ export class Uptime {
     const now = { nowMs: this.#clock.nowMs(), wallMs: this.#clock.wallMs() };
     // The monotonic clock stands still while the host is suspended.
     const elapsedMs = Math.max(now.nowMs - this.#last.nowMs, now.wallMs - this.#last.wallMs);
-    if (elapsedMs > intervalMs + lateMs) this.#sinceMs = now.nowMs;
+    if (elapsedMs > intervalMs + lateMs) {
+      this.#sinceMs = now.nowMs;
+      this.#beginRun(this.#last.wallMs);
+    }
     this.#last = now;
     return now.nowMs - this.#sinceMs;
   }
 
+  report(): RpcCalls['agent.uptime']['answer'] {
+    const runningMs = this.runningMs();
+    const wallMs = this.#clock.wallMs();
+    const earlierRuns = (this.#runs.read()?.earlier ?? []).map(([fromMs, untilMs]) => ({
+      fromAgoMs: wallMs - fromMs,
+      untilAgoMs: wallMs - untilMs,
+    }));
+    return { runningMs, earlierRuns };
+  }
+
   stop(): void {
     this.#timer?.cancel();
+  }
+
+  #beginRun(lastRanMs: number): void {
+    const last = this.#runs.read();
+    const earlier = last === undefined ? [] : [...last.earlier, [last.sinceMs, lastRanMs] as const];
+    this.#runs.write({ sinceMs: this.#clock.wallMs(), earlier: earlier.slice(-earlierMax) });
   }
 
   #tick(): void {

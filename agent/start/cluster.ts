@@ -76,7 +76,7 @@ export async function startCluster(
     },
     onNameConflict: (node) => messages.receive({ kind: 'name-conflict', other: node }),
   });
-  const uptime = new Uptime(clock);
+  const uptime = new Uptime(clock, local.store.value('uptime'), local.lastRanMs);
   running.onStop(() => uptime.stop());
   const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, { token, uptime });
   const retryJoin = new RetryJoin({ clock, logger, config });

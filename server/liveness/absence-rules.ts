@@ -30,6 +30,8 @@ export interface AbsenceFacts {
   readonly answers: readonly NodeProbe[];
   /** Since the start or the last pause of the agent of the node; null if it was not asked or did not answer. */
   readonly uptimeMs: number | null;
+  /** Times before that in which the agent ran without a pause. */
+  readonly earlierRuns: ReadonlyArray<{ readonly fromAgoMs: number; readonly untilAgoMs: number }>;
   readonly wallMs: number;
 }
 
@@ -69,6 +71,17 @@ const toWitness: Objections = {
   ...toAnyReport,
   'the agent ran all the time, so the observer was cut off from it': ({ absence, uptimeMs }) =>
     uptimeMs !== null && uptimeMs > absence.fromAgoMs + refuteMs,
+  'the agent ran all the time, and was restarted or paused only later': (facts) => {
+    const { absence, earlierRuns } = facts;
+    // An agent that announces its exit runs a little longer.
+    const ranAgoMs = Math.max(absence.untilAgoMs ?? 0, absence.fromAgoMs - recordMs);
+    return (
+      isUnconfirmed(facts) &&
+      earlierRuns.some(
+        ({ fromAgoMs, untilAgoMs }) => fromAgoMs > absence.fromAgoMs + refuteMs && untilAgoMs < ranAgoMs,
+      )
+    );
+  },
   'this server led at that time': (facts) =>
     facts.absence.fromAgoMs <= facts.leadingMs && (!facts.isAboutLeader || isUnconfirmed(facts)),
   'this server would have seen it too, and the agent does not confirm it': (facts) => {

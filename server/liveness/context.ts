@@ -23,7 +23,7 @@ export interface LivenessContext
   readonly hasAccessControl: boolean;
   readonly limits: Partial<LivenessLimits>;
   /** Calls `agent.uptime`. Rejects with an `ExpectedError` when no server gets an answer from the agent. */
-  uptime(node: string): Promise<{ readonly runningMs: number }>;
+  uptime(node: string): Promise<RpcCalls['agent.uptime']['answer']>;
   voters(): readonly ServerId[];
   /** Calls `liveness.probe`, also on this server. */
   probe(

@@ -47,18 +47,19 @@ export class PastAbsences {
       return Math.min(untilAgoMs ?? 0, facts.leadingMs) < witnessMs ? null : facts;
     // Also for a leave: gossip can bring an old one again. Agents of Consul and Serf cannot be asked.
     const asksAgent = this.#context.gossip.member(node)?.isRollcall !== false;
-    const [{ answers, isEnough }, uptimeMs] = await Promise.all([
+    const [{ answers, isEnough }, uptime] = await Promise.all([
       askServers(this.#context, facts.row!, { ping: false }),
-      asksAgent ? this.#uptimeMs(node) : null,
+      asksAgent ? this.#uptime(node) : null,
     ]);
+    const { runningMs: uptimeMs = null, earlierRuns = [] } = uptime ?? {};
     const awaitsAgent =
       asksAgent && uptimeMs === null && Math.min(untilAgoMs ?? 0, facts.leadingMs) < connectMs;
-    return isEnough && !awaitsAgent ? { ...facts, answers, uptimeMs } : null;
+    return isEnough && !awaitsAgent ? { ...facts, answers, uptimeMs, earlierRuns } : null;
   }
 
-  async #uptimeMs(node: string): Promise<number | null> {
+  async #uptime(node: string) {
     try {
-      return (await this.#context.uptime(node)).runningMs;
+      return await this.#context.uptime(node);
     } catch (error) {
       if (!isExpected(error)) throw error;
       return null;
@@ -81,6 +82,7 @@ export class PastAbsences {
       earlierLeaderAgoMs: wallMs - this.#earlierLeaderMs,
       answers: [],
       uptimeMs: null,
+      earlierRuns: [],
       wallMs,
     };
   }

@@ -67,7 +67,12 @@ export class Intents {
   receiveLeft(node: string, ltime: number): void {
     const { localNode, members, serfMembers } = this.#options;
     const number = serfMembers.numberOf(node);
-    if (number !== undefined && number !== localNode.number) {
+    if (number === undefined) {
+      // If the member appears, it has restarted. After a leave intent, its next failure would count as a leave.
+      this.receive({ type: 'serf.join', ltime: timeAfter(ltime), node });
+      return;
+    }
+    if (number !== localNode.number) {
       // It has rejoined, and the other member does not know yet.
       if (members.state(number) === 'alive') return;
       if (serfMembers.hasLeft(number)) {

@@ -35,7 +35,11 @@ export const agentRpc = {
   /** What a check has measured within the last day, from the agent that runs it. Otherwise as `agent.output`. */
   'agent.values': call(z.object({ node, check: id })).returns<{ values: readonly ValueSeries[] }>(),
   /** Time since the start or the last pause of the agent. Only for servers; otherwise as `agent.output`. */
-  'agent.uptime': call(z.object({ node })).returns<{ runningMs: number }>(),
+  'agent.uptime': call(z.object({ node })).returns<{
+    runningMs: number;
+    /** The last times before that in which it ran without a pause. Default: none. */
+    earlierRuns?: ReadonlyArray<{ fromAgoMs: number; untilAgoMs: number }>;
+  }>(),
   /** Runs a check now. Rejects with BAD_REQUEST if it has no runs of its own, such as a TTL check. Otherwise as `agent.output`. */
   'agent.run': call(z.object({ node, check: id })).returns<{
     from: string;

@@ -12,7 +12,7 @@ function ask(checks: Array<Partial<LocalCheck>>, ids: string[], node = 'web-1', 
   local.checks = () => checks as LocalCheck[];
   const callbacks = makeAgentRpcHandlers('web-1', local, neverAsked, {
     token: () => undefined,
-    uptime: { runningMs: () => 0 },
+    uptime: { report: () => ({ runningMs: 0 }) },
   });
   return callbacks.calls!['agent.output']!({ node, checks: ids }, peer as typeof server);
 }
