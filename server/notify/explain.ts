@@ -8,7 +8,8 @@ import type { NotifyExplanation } from '../../proto/schema/rpc/notify.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
 import type { State } from '../fsm/state.ts';
 import { recordsOf } from '../fsm/tables/notify.ts';
-import { serviceSubject } from '../problems/services.ts';
+import { missingInstances } from '../problems/missing-instances.ts';
+import { nodesOf, serviceSubject } from '../problems/services.ts';
 import { subjectOf } from '../problems/subject.ts';
 import { type Now, never } from './now.ts';
 import { beforeParentMs, notifiedCause, progressOf, readyMsOf } from './reconcile/due.ts';
@@ -115,7 +116,7 @@ function withheldOf(
   return { reason: 'delay', text: `delay: ${texts.join(', ')}` };
 }
 
-/** For a check, or for the node if `check` is ''. Throws NOT_FOUND if the catalog does not have it. */
+/** For a check, or for the node if `check` is ''. Throws NOT_FOUND if the servers do not know it. */
 export function explain(
   state: Readonly<State>,
   config: NotifyConfig | null,
@@ -123,9 +124,7 @@ export function explain(
   wallMs: number,
 ): NotifyExplanation {
   const row = state.catalog.check(node, check);
-  if (state.catalog.node(node) === undefined) throw new ExpectedError('NOT_FOUND', `No node ${node}`);
-  if (check !== '' && row === undefined) throw new ExpectedError('NOT_FOUND', `No check ${check} on ${node}`);
-  const subject = subjectOf(state.catalog, node, check === serfHealth ? '' : check);
+  const subject = knownSubject(state, node, check);
   const routes = config?.routes ?? [];
   const parentMs = hasParent(state.catalog, subject) ? beforeParentMs : 0;
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
@@ -160,20 +159,45 @@ export function explain(
   };
 }
 
+/** Also of a host that was shut down. Throws NOT_FOUND. */
+export function knownSubject(
+  { catalog, absentNodes, problems }: Readonly<State>,
+  node: string,
+  id: string,
+): Subject {
+  const check = id === serfHealth ? '' : id;
+  const absent = absentNodes.get(node);
+  if (absent !== undefined && catalog.check(node, check) === undefined) {
+    const subject = check === '' ? absent.subject : problems.get(node)?.get(check)?.subject;
+    if (subject !== undefined) return subject;
+    throw new ExpectedError(
+      'NOT_FOUND',
+      `No check ${check} on ${node}: the node is down, so only its checks with a problem are known`,
+    );
+  }
+  if (catalog.node(node) === undefined) throw new ExpectedError('NOT_FOUND', `No node ${node}`);
+  if (check !== '' && catalog.check(node, check) === undefined)
+    throw new ExpectedError('NOT_FOUND', `No check ${check} on ${node}`);
+  return subjectOf(catalog, node, check);
+}
+
 /** The receivers of the services that lose an instance when `subject` fails. */
 function serviceReceivers(
-  { catalog }: Readonly<State>,
+  state: Readonly<State>,
   routes: NotifyConfig['routes'],
   { node, check }: Subject,
   wallMs: number,
 ): string[] {
+  const { catalog } = state;
   const row = catalog.check(node, check);
   if (row !== undefined && !affectsDiscovery(row)) return [];
   const names = catalog
     .servicesOf(node)
     .filter(({ id }) => !isReservedServiceId(id) && (!row?.serviceId || row.serviceId === id))
     .flatMap((service) => {
-      const targets = targetsOf(routes, serviceSubject({ catalog }, service), 'critical');
+      const instances = catalog.discovery.of(service.name);
+      const nodes = instances && nodesOf(instances, missingInstances(state, service.name));
+      const targets = targetsOf(routes, { ...serviceSubject({ catalog }, service), nodes }, 'critical');
       return targets.map(({ receiver }) => receiver).filter((name) => activeTarget(targets, name, wallMs));
     });
   return [...new Set(names)];

@@ -17,6 +17,8 @@ export interface Subject {
   readonly labels: Readonly<Record<string, string>>;
   /** Metadata of the node and of the service; the service's wins. */
   readonly meta: Readonly<Record<string, string>>;
+  /** Where a whole service runs, if that is known. */
+  readonly nodes?: readonly string[] | undefined;
 }
 
 export function matches(match: RouteMatch, subject: Subject, severity: Severity): boolean {
@@ -26,7 +28,7 @@ export function matches(match: RouteMatch, subject: Subject, severity: Severity)
   return (
     selects(match.severity, [severity]) &&
     selects(match.kind, [kind]) &&
-    selects(match.node, [subject.node]) &&
+    selectsNode(match.node, subject) &&
     selects(match.service, [subject.service, subject.serviceName]) &&
     selects(match.check, [check.id, check.name]) &&
     selects(match.tag, subject.tags) &&
@@ -44,6 +46,11 @@ function kindOf({ check, service, serviceName }: Subject): 'check' | 'node' | 's
 
 function selects(patterns: readonly string[] | undefined, values: readonly string[]): boolean {
   return patterns === undefined || matchesPatterns(patterns, values);
+}
+
+/** A whole service has no node that a pattern could select, but it is excluded if all its nodes are. */
+function selectsNode(patterns: RouteMatch['node'], { node, nodes = [] }: Subject): boolean {
+  return selects(patterns, [node]) && (nodes.length === 0 || nodes.some((name) => selects(patterns, [name])));
 }
 
 function selectsEntries(wanted: RouteMatch['labels'], values: Subject['labels']): boolean {

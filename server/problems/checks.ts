@@ -17,8 +17,9 @@ import {
   pause,
   put,
   restarted,
+  restartsMax,
 } from './lifecycle.ts';
-import { deleteIn, type ProblemRow, rowsOf, setIn } from './state.ts';
+import { deleteIn, newestRows, type ProblemRow, rowsOf, setIn } from './state.ts';
 import { subjectOf } from './subject.ts';
 
 const badStatuses: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
@@ -118,8 +119,37 @@ export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void
     if (event.Check === '' ? service !== event.Service : check !== event.Check) continue;
     // Built-in checks are removed when their cause has ended.
     if (isReservedCheckId(check)) end(change, row, at, 'passing');
-    else pause(change, row, 'deregistered', at);
+    else pause(change, afterRemoval(change, row, at), 'deregistered', at);
   }
+}
+
+/**
+ * Ends the start period if the same check was removed without passing on other nodes, one after the other. That is decided at the
+ * removal, so that the instance which ends such a crash loop has its whole period. A problem of the service already reports the loop.
+ */
+function afterRemoval({ state }: ProblemChange, row: ProblemRow, at: Moment): ProblemRow {
+  if (row.subject.service === '' || !isFailing(row) || !isStarting(counted(row, at.elapsedMs))) return row;
+  const { node, serviceName, checkName } = row.subject;
+  if (state.problems.get('')?.get(serviceName)?.ended === null) return row;
+  const failedStarts = [...newestRows(state)].filter(
+    ({ subject, start, paused, ended }) =>
+      start !== null &&
+      (paused === 'deregistered' || ended?.status === '') &&
+      subject.node !== node &&
+      subject.serviceName === serviceName &&
+      subject.checkName === checkName,
+  );
+  // One problem stands for the whole loop, as long as its row is kept.
+  if (!failedStarts.every(isStarting)) return row;
+  let startMs = row.start!.elapsedMs;
+  for (let restarts = 0; restarts <= restartsMax; restarts++) {
+    const before = failedStarts.filter(
+      (other) => other.countedElapsedMs <= startMs && other.start!.elapsedMs < startMs,
+    );
+    if (before.length === 0) return row;
+    startMs = before.reduce((newestMs, { start }) => Math.max(newestMs, start!.elapsedMs), -Infinity);
+  }
+  return { ...row, start: { elapsedMs: row.start!.elapsedMs, periodMs: 0 } };
 }
 
 /** A server still has its checks when it returns. Other agents register theirs again, unless they were removed meanwhile. */

@@ -20,7 +20,7 @@ const deregisteredMs = 30_000;
 /** A start period that has not led to a passing result continues after a deregistration of up to this length. */
 const slowRestartMs = 5 * 60_000;
 /** With more restarts and no passing result, it is a crash loop, however short each run is. */
-const restartsMax = 2;
+export const restartsMax = 2;
 const keepEndedMs = 10 * 60_000;
 const earlierMax = 10_000;
 export const outputLengthMax = 2_000;
@@ -92,6 +92,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
     start: row.start,
     severityOffset: isWorse ? at.offset : row.severityOffset,
     criticalMs: isCritical && wasLongWarning ? 0 : row.criticalMs,
+    earlierMs: row.ended?.status === 'passing' && row.subject.service !== '' ? row.failingMs : row.earlierMs,
     criticalSinceMs: row.criticalSinceMs ?? (isCritical ? at.wallMs : null),
     countedElapsedMs: Math.max(row.countedElapsedMs, at.elapsedMs),
     isMarked: at.isMarked,
@@ -105,7 +106,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
 function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow | undefined {
   const gapMs = at.elapsedMs - row.countedElapsedMs;
   if (row.ended === null) {
-    const wasStopping = row.start === null && row.failingMs < stoppingMs;
+    const wasStopping = row.start === null && row.failingMs - row.earlierMs < stoppingMs;
     // Only maintenance or a shutdown of its hosts keeps the problem of a service open for this long.
     const isAfterReboot =
       row.paused !== '' && gapMs > deregisteredMs && isStarting(row) && row.causes.length > 0;
@@ -117,6 +118,11 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
   }
   if (row.start === null || !isStarting(row) || !isInStart || gapMs > slowRestartMs) return undefined;
   return restarted(row, row.start.elapsedMs + gapMs);
+}
+
+/** Whether it is the key of the problem of a node. */
+export function isNodeKey(key: string): boolean {
+  return key.indexOf('/') === key.length - 1;
 }
 
 function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): ProblemRow {
@@ -138,6 +144,7 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
     upMax: 0,
     failingMs: 0,
     criticalMs: 0,
+    earlierMs: 0,
     countedElapsedMs: at.elapsedMs,
     paused: '',
     isMarked: false,
@@ -169,6 +176,7 @@ export function end(
   if (row?.ended !== null) return;
   put(change, {
     ...counted(row, at.elapsedMs),
+    earlierMs: isFailing(row) && status === 'passing' ? 0 : row.earlierMs,
     paused: '',
     ended: { atMs: at.wallMs, status, output: output.slice(0, outputLengthMax) },
     expiresElapsedMs: change.state.elapsedMs + keepEndedMs,

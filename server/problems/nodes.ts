@@ -1,5 +1,5 @@
 /** Problems of nodes. A node that has failed or was shut down is expected back until it is retired. */
-import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
+import { isMaintenanceId, isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { missingAfterDefaultMs } from '../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
@@ -7,6 +7,7 @@ import { formatDuration } from '../../proto/text/duration.ts';
 import { resumeChecks } from './checks.ts';
 import { evidenceSentence } from './evidence-sentence.ts';
 import { end, fail, momentOf, type ProblemChange, pause, put } from './lifecycle.ts';
+import { serviceSubject } from './services.ts';
 import { type AbsentNode, rowsOf } from './state.ts';
 import { subjectOf } from './subject.ts';
 
@@ -24,6 +25,18 @@ export function expectBack(change: ProblemChange, { name, settings, state: nodeS
     missingElapsedMs: nodeState === 'failed' ? null : state.elapsedMs + missingAfterMs,
     missingAfterMs,
     services: catalog.servicesOf(name).map((service) => service.name),
+    instances: catalog
+      .servicesOf(name)
+      .filter(
+        ({ id }) =>
+          !isReservedServiceId(id) &&
+          !maintenance.some(({ serviceId }) => serviceId === '' || serviceId === id),
+      )
+      .map((row) => ({
+        node: name,
+        subject: serviceSubject(change, row),
+        minPassing: row.minPassing ?? null,
+      })),
     maintenance: Object.fromEntries(maintenance.map(({ id, notes }) => [id, notes])),
   });
   change.markChanged('problems');

@@ -42,6 +42,7 @@ export function serverProblem({ catalog }: Readonly<State>, warning: ServerWarni
     criticalSinceMs: severity === 'critical' ? sinceMs : null,
     failingMs,
     criticalMs: severity === 'critical' ? failingMs : 0,
+    earlierMs: 0,
     paused: '',
     isStarting: false,
     startPeriodUntilMs: null,

@@ -9,12 +9,14 @@ import {
   end,
   fail,
   isFailing,
+  isNodeKey,
   isStarting,
   momentOf,
   type ProblemChange,
   pause,
   put,
 } from './lifecycle.ts';
+import { type MissingInstance, missingInstances } from './missing-instances.ts';
 import type { ProblemRow } from './state.ts';
 import { subjectOf } from './subject.ts';
 
@@ -22,27 +24,33 @@ import { subjectOf } from './subject.ts';
 const checksFollowMs = 3_000;
 const causesMax = 100;
 const namedCausesMax = 3;
+const nodesMax = 100;
+
+interface Instances extends ServiceInstances {
+  readonly missing: readonly MissingInstance[];
+}
 
 /** Call it after the problems of checks and nodes are up to date. */
 export function updateService(change: ProblemChange, name: string): void {
-  const { state, catalog } = change;
+  const { state } = change;
   const known = state.problems.get('')?.get(name);
-  const instances = catalog.discovery.of(name);
+  const instances = instancesOf(change, name);
   if (instances === undefined) {
     const isRetired = change.events.some(
-      ({ Kind, Node }) => (Kind === 'node.left' || Kind === 'node.reaped') && !state.absentNodes.has(Node),
+      ({ Kind, Node }) =>
+        ['node.left', 'node.reaped', 'node.retired'].includes(Kind) && !state.absentNodes.has(Node),
     );
     if (isRetired) end(change, known, momentOf(change), '');
     else pause(change, known, 'deregistered', momentOf(change));
     return;
   }
-  const { up, down, maintenance, minimums } = instances;
+  const { up, down, missing, maintenance, minimums } = instances;
   const needed = neededOf(instances);
   // Maintenance alone is no problem.
-  const isBad = up.size < needed && (down.size > 0 || up.size + maintenance.size < needed);
+  const isBad = up.size < needed && (down.size + missing.length > 0 || up.size + maintenance.size < needed);
   const wasBad = known?.ended === null;
   if (!isBad && !wasBad) return;
-  const summary = `Instances of ${name} in service discovery: ${up.size} of ${up.size + down.size + maintenance.size}${minimums.size > 0 ? ` (min_passing needs ${needed})` : ''}.`;
+  const summary = `Instances of ${name} in service discovery: ${up.size} of ${up.size + down.size + missing.length + maintenance.size}${minimums.size > 0 ? ` (min_passing needs ${needed})` : ''}.`;
   // Maintenance does not repair it either.
   const isRepaired = up.size >= needed;
   if (wasBad && isRepaired && waitForChecks(change, known, instances)) return;
@@ -55,8 +63,21 @@ export function updateService(change: ProblemChange, name: string): void {
   else pause(change, known, 'pending', momentOf(change));
 }
 
+/** Undefined if the service has none. */
+function instancesOf({ state, catalog }: ProblemChange, name: string): Instances | undefined {
+  const registered = catalog.discovery.of(name);
+  const isFine = registered !== undefined && registered.up.size > 0 && registered.minimums.size === 0;
+  // The usual case must not read all stopped hosts.
+  const missing =
+    isFine && state.problems.get('')?.get(name)?.ended !== null ? [] : missingInstances(state, name);
+  if (registered !== undefined) return { ...registered, missing };
+  if (missing.length === 0) return undefined;
+  const minimums = new Map(missing.flatMap(({ minPassing }) => minPassing ?? []).map((value) => [value, 1]));
+  return { up: new Set(), down: new Set(), maintenance: new Set(), minimums, missing };
+}
+
 /** Pauses the problem for a moment if only new instances without checks would end it. Returns whether it waits. */
-function waitForChecks(change: ProblemChange, known: ProblemRow, instances: ServiceInstances): boolean {
+function waitForChecks(change: ProblemChange, known: ProblemRow, instances: Instances): boolean {
   const { state, catalog, index } = change;
   const unchecked = [...instances.up].filter(
     ({ row }) => !catalog.checksOf(row.node).some(({ serviceId }) => serviceId === row.id),
@@ -78,11 +99,11 @@ export function isWaitingForChecks({ subject, paused, expiresElapsedMs }: Proble
 }
 
 /** If the instances disagree, the highest value counts. */
-function neededOf({ up, down, minimums }: ServiceInstances): number {
+function neededOf({ up, down, missing, minimums }: Instances): number {
   const counts = [...minimums.keys()].map((minimum) =>
     typeof minimum === 'number'
       ? minimum
-      : Math.ceil((Number.parseInt(minimum, 10) * (up.size + down.size)) / 100),
+      : Math.ceil((Number.parseInt(minimum, 10) * (up.size + down.size + missing.length)) / 100),
   );
   return Math.max(1, ...counts);
 }
@@ -90,31 +111,31 @@ function neededOf({ up, down, minimums }: ServiceInstances): number {
 function failService(
   change: ProblemChange,
   known: ProblemRow | undefined,
-  instances: ServiceInstances,
+  instances: Instances,
   summary: string,
 ): void {
   const at = momentOf(change);
   const down = firstOf(instances.down);
   const blockers = [...new Set(down.flatMap(({ blockers }) => blockers))].slice(0, causesMax);
-  const causes = blockers.flatMap((check) => problemOf(change, check)?.key ?? []);
-  const output = [summary, ...blockers.slice(0, namedCausesMax).map(causeText)].join('\n');
-  const first = down[0] ?? firstOf([...instances.up, ...instances.maintenance])[0]!;
+  const missingNodes = [...new Set(instances.missing.map(({ node }) => node))].slice(0, causesMax);
+  const causes = [...blockers, ...missingNodes.map((node) => ({ node, id: serfHealth }))].flatMap(
+    (check) => problemOf(change, check)?.key ?? [],
+  );
+  const texts = [...blockers.map(causeText), ...missingNodes.map((node) => `The node ${node} is missing.`)];
+  const output = [summary, ...texts.slice(0, namedCausesMax)].join('\n');
+  const first = down[0] ?? firstOf([...instances.up, ...instances.maintenance])[0];
+  const subject = {
+    ...(first === undefined ? instances.missing[0]!.subject : serviceSubject(change, first.row)),
+    nodes: nodesOf(instances, instances.missing),
+  };
   const current = known !== undefined && isFailing(known) ? counted(known, at.elapsedMs) : undefined;
   // Until the checks of a node that has returned have results, there is no cause whose start period could apply.
-  const hasReturned =
-    causes.length === 0 &&
-    change.events.some(({ Kind }) => Kind === 'node.recovered') &&
-    current !== undefined &&
-    current.causes.length > 0;
+  const hasReturned = causes.length === 0 && known?.ended === null && known.causes.some(isNodeKey);
   const hasStarted = current !== undefined && !isStarting(current) && !hasReturned;
-  const isLasting = hasStarted && current.failingMs >= stoppingMs;
+  const isLasting = hasStarted && current.failingMs - current.earlierMs >= stoppingMs;
   const { untilMs, periodMs } = isLasting ? { untilMs: 0, periodMs: 0 } : startPeriod(change, instances);
   const start = untilMs > at.elapsedMs ? { elapsedMs: at.elapsedMs, periodMs: untilMs - at.elapsedMs } : null;
-  const row = fail(
-    change,
-    { subject: serviceSubject(change, first.row), status: 'critical', output, start, causes },
-    at,
-  );
+  const row = fail(change, { subject, status: 'critical', output, start, causes }, at);
   // Only progress renews the period. Instances that replace each other and never pass must not extend it for ever.
   const upMax = Math.max(row.upMax, instances.up.size);
   const isRenewed = hasReturned || (isStarting(row) && upMax > row.upMax);
@@ -128,8 +149,8 @@ function failService(
 }
 
 /** Until which time of the cluster enough instances are starting, and the longest of their start periods. */
-function startPeriod(change: ProblemChange, instances: ServiceInstances) {
-  const { up, down, maintenance } = instances;
+function startPeriod(change: ProblemChange, instances: Instances) {
+  const { up, down, missing, maintenance } = instances;
   const needed = neededOf(instances);
   let periodMs = startPeriodDefaultMs;
   const endsMs = [...down].map(({ blockers }) => {
@@ -143,17 +164,21 @@ function startPeriod(change: ProblemChange, instances: ServiceInstances) {
     }
     return endMs;
   });
+  endsMs.push(...missing.map(() => -Infinity));
   // A deployment may be about to register the instances that are lacking.
-  const lacking = Math.max(0, needed - up.size - down.size - maintenance.size);
+  const lacking = Math.max(0, needed - up.size - endsMs.length - maintenance.size);
   const awaited = needed - up.size - lacking;
   const untilMs =
-    down.size === 0
+    endsMs.length === 0
       ? change.state.elapsedMs + periodMs
-      : (endsMs.sort((a, b) => b - a)[Math.min(awaited, down.size) - 1] ?? -Infinity);
+      : (endsMs.sort((a, b) => b - a)[Math.min(awaited, endsMs.length) - 1] ?? -Infinity);
   return { untilMs, periodMs };
 }
 
-function problemOf({ state }: ProblemChange, { node, id }: CheckRow): ProblemRow | undefined {
+function problemOf(
+  { state }: ProblemChange,
+  { node, id }: Pick<CheckRow, 'node' | 'id'>,
+): ProblemRow | undefined {
   const row = state.problems.get(node)?.get(id === serfHealth ? '' : id);
   return row?.ended === null ? row : undefined;
 }
@@ -162,6 +187,16 @@ function causeText({ node, id, name, status, serviceId }: CheckRow): string {
   if (id === serfHealth) return `The node ${node} has failed.`;
   const text = `The check "${name || id}" on ${node} ${status === 'pending' ? 'has no result yet' : `is ${status}`}.`;
   return serviceId === '' ? `${text} If it should only notify, give it affects_discovery: false.` : text;
+}
+
+/** See `ProblemSubject.nodes`. */
+export function nodesOf(
+  { up, down, maintenance }: ServiceInstances,
+  missing: readonly MissingInstance[],
+): string[] {
+  if (up.size + down.size + maintenance.size + missing.length > nodesMax) return [];
+  const rows = [...up, ...down, ...maintenance].map(({ row }) => row);
+  return [...new Set([...rows, ...missing].map(({ node }) => node))].sort();
 }
 
 /** With the tags, metadata and check labels of one instance, so that the routes of its team match. */

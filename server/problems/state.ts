@@ -15,6 +15,7 @@ const subject = z.object({
   datacenter: z.string(),
   labels: texts,
   meta: texts,
+  nodes: names.optional(),
 });
 
 /** `Problem` explains the fields that it has too. */
@@ -30,6 +31,7 @@ export const problemRow = z.object({
   criticalSinceMs: z.number().nullable(),
   failingMs: z.number(),
   criticalMs: z.number(),
+  earlierMs: z.number(),
   /** The two durations are counted up to here. If the problem is paused or has ended, it last failed then. */
   countedElapsedMs: z.number(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
@@ -53,6 +55,10 @@ export const absentNode = z.object({
   missingAfterMs: z.number(),
   /** The service name of each instance that it had. */
   services: names,
+  /** Those that were not in maintenance. `subject` is that of the whole service. */
+  instances: z.array(
+    z.object({ node: z.string(), subject, minPassing: z.union([z.number(), z.string()]).nullable() }),
+  ),
   /** The ids and reasons of the maintenance checks that it had. */
   maintenance: texts,
 });

@@ -33,9 +33,10 @@ export function isExpectedProblem({
   withheld,
   paused,
   failingMs,
+  earlierMs,
   notified,
 }: ListedProblem): boolean {
-  const isStopping = paused === 'deregistered' && failingMs < stoppingMs && notified.length === 0;
+  const isStopping = paused === 'deregistered' && failingMs - earlierMs < stoppingMs && notified.length === 0;
   return isStarting || isStopping || withheld?.reason === 'silence' || withheld?.reason === 'maintenance';
 }
 

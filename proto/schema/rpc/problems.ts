@@ -17,6 +17,8 @@ export interface ProblemSubject {
   readonly labels: Readonly<Record<string, string>>;
   /** Of the node and the service. */
   readonly meta: Readonly<Record<string, string>>;
+  /** For the kind `service`: the nodes of its instances. Empty if it has more than 100 instances. */
+  readonly nodes?: readonly string[] | undefined;
 }
 
 /** Times are Unix milliseconds. */
@@ -42,6 +44,8 @@ export interface Problem extends ProblemSubject {
   /** Total durations over all its failures. They do not grow while it is paused or ended. */
   readonly failingMs: number;
   readonly criticalMs: number;
+  /** Of a service or its check: the part of `failingMs` before the newest failure. 0 once that has recovered too. */
+  readonly earlierMs: number;
   /** Why there is no current result, although the problem is open; '' if there is one. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';
   /** It has not been seen failing after its start period, so it is not notified. This can outlast `startPeriodUntilMs`. */

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { onCheckStatus, onChecksRemoved, refreshChecks } from '../../problems/checks.ts';
 import { applyExpire } from '../../problems/deadlines.ts';
+import { servicesOfMissingNodes } from '../../problems/missing-instances.ts';
 import { onNodeEvent, retireAbsent } from '../../problems/nodes.ts';
 import { restoreProblems } from '../../problems/restore.ts';
 import { updateService } from '../../problems/services.ts';
@@ -75,7 +76,7 @@ export const problemsTable = defineTable({
   },
   onCatalogChange(change, { nodes, services }) {
     for (const node of nodes) refreshChecks(change, node);
-    for (const name of services) updateService(change, name);
+    for (const name of new Set([...services, ...servicesOfMissingNodes(change)])) updateService(change, name);
   },
 });
 

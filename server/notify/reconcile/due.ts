@@ -157,7 +157,10 @@ export function readyMsOf(pass: Pass, problem: Problem, receiver: string, severi
   const isCurrent = problem.ended === null && severity === problem.severity;
   // Nobody could have acknowledged a failure that was over before it was notified.
   if (escalatesAfterMs > 0 && !isCurrent && !wasDue(pass, problem, receiver)) return never;
-  const leftMs = delayLeftMs(pass, problem, target, severity) + (isCurrent ? 0 : route.groupWaitMs);
+  const leftMs = Math.max(
+    delayLeftMs(pass, problem, target, severity) + (isCurrent ? 0 : route.groupWaitMs),
+    stoppingLeftMs(pass, problem, target),
+  );
   const lastedMs = leftMs > 0 && problem.paused !== '' ? never : pass.now.elapsedMs + leftMs;
   // An incident that stays open escalates, however short each of its failures is.
   const openedMs = earliest(escalatesAfterMs > 0 ? pass.memberships(problem) : [], ({ incident, member }) =>
@@ -165,6 +168,13 @@ export function readyMsOf(pass: Pass, problem: Problem, receiver: string, severi
   );
   const releasedMs = progress.releasedMs ?? -never;
   return Math.max(Math.min(lastedMs, openedMs + escalatesAfterMs), releasedMs + escalatesAfterMs);
+}
+
+/** Earlier failures have used up the delay, but the newest one may be a part of stopping the instance. */
+function stoppingLeftMs(pass: Pass, problem: Problem, { receiver, delayMs }: Target): number {
+  const { failingMs, earlierMs } = problem;
+  if (earlierMs === 0 || wasDue(pass, problem, receiver)) return -never;
+  return Math.min(delayMs, defaultDelayMs) - (failingMs - earlierMs);
 }
 
 function wasDue({ before }: Pass, { id }: Problem, receiver: string): boolean {

@@ -74,9 +74,13 @@ function dependencyOf(state: Readonly<State>, subject: Named, nowMs: number): Su
   const named = { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
   const failure = check === '' ? `the failure of ${name}` : name;
+  // Nobody can end the maintenance of an agent that does not run.
+  const advice = state.absentNodes.has(node)
+    ? `, which is down; if it will not return, run \`rollcall force-leave ${node}\``
+    : '';
   return {
     kind: 'parent',
-    reason: `consequence of ${isMaintenance ? `maintenance on ${name}` : failure}`,
+    reason: `consequence of ${isMaintenance ? `maintenance on ${name}${advice}` : failure}`,
     parent: { name, node, isSilenced: isMaintenance || plannedOf(state, named, nowMs) !== null },
   };
 }

@@ -27,7 +27,8 @@ export function notificationOf(
   });
   return {
     ...content,
-    ...texts(content),
+    // A summary has more alerts than it lists, and its title is about all of them.
+    ...texts({ ...content, alerts }),
     key: `${logId}/${receiver}/${incident}/${number}`,
     ...(open && { open: { ...open, ...texts({ ...content, ...open, kind: 'firing', context: '' }) } }),
   };

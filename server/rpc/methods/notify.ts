@@ -5,7 +5,7 @@ import { notifyRpc } from '../../../proto/schema/rpc/notify.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';
 import { recordsOf } from '../../fsm/tables/notify.ts';
 import { openWarnings } from '../../fsm/tables/server-warnings.ts';
-import { explain } from '../../notify/explain.ts';
+import { explain, knownSubject } from '../../notify/explain.ts';
 import type { FailedNotice, RecentNotification } from '../../notify/records.ts';
 import { relay } from '../../self-monitoring/relay.ts';
 import { defineMethods } from '../method.ts';
@@ -40,8 +40,8 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const { state } = consensus.fsm;
       const access = caller.access();
       access.require('node:read', which.node);
-      const id = state.catalog.check(which.node, which.check)?.serviceId ?? '';
-      if (!canReadService(access, id, state.catalog.service(which.node, id)?.name ?? ''))
+      const { service, serviceName } = knownSubject(state, which.node, which.check);
+      if (!canReadService(access, service, serviceName))
         throw access.denied('service:read', 'the service of this check');
       return explain(state, context.notify.config(), which, context.clock.wallMs());
     },

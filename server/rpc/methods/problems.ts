@@ -62,7 +62,15 @@ export const problemMethods = defineMethods(problemsRpc, {
 /** After its first line, the output of a service names nodes and their checks. */
 function withReadableCauses(access: Access, problem: Problem): Problem {
   if (problem.kind !== 'service' || access.allowsAll('node:read')) return problem;
-  return { ...problem, output: problem.output.split('\n')[0]!, causes: [], tags: [], labels: {}, meta: {} };
+  return {
+    ...problem,
+    output: problem.output.split('\n')[0]!,
+    causes: [],
+    nodes: [],
+    tags: [],
+    labels: {},
+    meta: {},
+  };
 }
 
 function canRead(access: Access, { kind, node, service, serviceName }: Problem): boolean {

@@ -58,3 +58,15 @@ test('explain says who would be notified and when, before anything fails', () =>
   expect(explain(fsm.state, config, { node: 'web', check: '' }, timeMs).receivers[0]!.afterMs).toBe(0);
   expect(() => explain(fsm.state, config, { node: 'web', check: 'x' }, timeMs)).toThrow('No check x on web');
 });
+
+test('explain takes the failing check of a host that was shut down', () => {
+  const run = new Scenario(route);
+  run.disk('critical');
+  run.shutDown();
+  const { fsm, timeMs } = run.fsm;
+  expect(explain(fsm.state, config, disk, timeMs).receivers).toMatchObject([
+    { receiver: 'ops' },
+    { receiver: 'boss' },
+  ]);
+  expect(() => explain(fsm.state, config, { ...disk, check: 'other' }, timeMs)).toThrow('the node is down');
+});

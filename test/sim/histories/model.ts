@@ -130,8 +130,11 @@ export class Model {
       .filter(({ service, status }) => service === subject.service && status !== 'gone')
       .map((own) => [...ofHost(own), own])
       .filter(([host]) => host!.status !== 'retire');
-    const active = all.filter(([host]) => host!.status !== 'shutdown' && !host!.isInMaintenance);
     const isCritical = ({ severity }: Subject) => severity === 'critical';
+    // A host that was shut down counts again when it is missing.
+    const active = all
+      .map((parts) => (parts[0]!.status === 'shutdown' ? parts.slice(0, 1).filter(isCritical) : parts))
+      .filter(([host]) => host !== undefined && !host.isInMaintenance);
     const isDown = all.length > 0 && active.every((parts) => parts.some(isCritical));
     const causes = isDown ? active.flat().filter(isCritical) : [];
     this.#setSeverity(subject, isDown ? 'critical' : '');

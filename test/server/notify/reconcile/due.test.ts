@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { withLabels } from '../../../../proto/schema/check-labels.ts';
+import { explain } from '../../../../server/notify/explain.ts';
 import { serviceOf } from '../../fsm-harness.ts';
 import { acknowledge, silenceNodes } from '../commands.ts';
 import { Scenario, settingsOf } from '../scenario.ts';
@@ -157,6 +158,13 @@ test.each([{ node: 'db' }, { node: 'db', check: 'tcp' }, { service: 'postgres' }
   'a problem is held back while its parent %j is shut down for maintenance',
   (parent) => expect(withStoppedParent(parent, true).titles()).toEqual([]),
 );
+
+test('the reason says how to end the maintenance of a parent that does not return', () => {
+  const { fsm, timeMs } = withStoppedParent({ node: 'db' }, true).fsm;
+  expect(explain(fsm.state, null, { node: 'web', check: 'app' }, timeMs).suppressed).toContain(
+    'rollcall force-leave db',
+  );
+});
 
 test('a notification names a parent that was shut down without maintenance', () => {
   expect(withStoppedParent({ node: 'db' }, false).sent).toMatchObject([

@@ -4,6 +4,7 @@ import { isSigned } from '../../../../server/notify/ack-links.ts';
 import { notificationOf } from '../../../../server/notify/text/render.ts';
 import { CoreHarness } from '../core-harness.ts';
 import { webhook } from '../receivers.ts';
+import { Scenario } from '../scenario.ts';
 
 test('a notification has a link that acknowledges its incident, unless that is over', () => {
   const settings = { page_url: 'https://page.example', receivers: [webhook('ops')] };
@@ -20,4 +21,12 @@ test('a notification has a link that acknowledges its incident, unless that is o
   expect(link.searchParams.get('incident')).toBe(firing!.incident);
   expect(isSigned('key', firing!.incident, link.searchParams.get('signature')!)).toBe(true);
   expect(resolved!.ackUrl).toBe('');
+});
+
+test('the title of a long summary for one node does not suggest further nodes', () => {
+  const run = new Scenario();
+  run.disk('critical', 5);
+  const first = run.sent[0]!;
+  const alerts = Array.from({ length: 100 }, (_, n) => ({ ...first.alerts[0]!, check: `disk-${n}` }));
+  expect(run.render({ ...first, kind: 'summary', alerts, total: 100 }).title).toMatch(/100 checks on web$/);
 });
