@@ -6,10 +6,12 @@ const mebibyte = 2 ** 20;
 
 /**
  * A tenth of the disk. At most 2 GiB, because a tenth of a large disk is far more than a server needs. At least 64 MiB, because log
- * segments of 16 MiB are allocated at once, but not more than half of a tiny disk.
+ * segments of 16 MiB are allocated at once, or half of a tiny disk, but always one segment. 0 if the size is unknown.
  */
 export function freeBytesMin({ totalBytes }: DiskSpace): number {
-  return Math.min(Math.max(totalBytes / 10, 64 * mebibyte), 2_048 * mebibyte, totalBytes / 2);
+  if (totalBytes === 0) return 0;
+  const ofTinyDisk = Math.max(totalBytes / 2, 16 * mebibyte);
+  return Math.min(Math.max(totalBytes / 10, 64 * mebibyte), 2_048 * mebibyte, ofTinyDisk);
 }
 
 /** Rejects with CANNOT_WRITE when less than 1 MiB is free. Resolves if the file system does not report its size. */

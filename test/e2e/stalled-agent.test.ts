@@ -37,6 +37,8 @@ test('an agent with a blocked main thread is reported by gossip and in the catal
   const hasEvent = (events: readonly { Kind: string; Check: string }[], kind: string, check = '') =>
     events.some((event) => event.Kind === kind && event.Check === check);
   await until('web is in the catalog', async () => hasEvent(await log(), 'node.joined'));
+  // The leader verifies a stall over this connection, and gossip may be faster.
+  await until('web is connected', () => stalling!.lines.some((line) => line.includes('connected to server')));
 
   stalling.signal('SIGUSR2');
   const stalled = await until('gossip reports it', async () =>

@@ -3,6 +3,7 @@ import { freeBytesMin } from '../../../proto/store/free-space.ts';
 
 test.each([
   [0, 0],
+  [2, 16],
   [64, 32],
   [256, 64],
   [10_000, 1_000],
