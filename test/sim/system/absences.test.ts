@@ -120,24 +120,6 @@ test('absences that no running member has seen are logged once, and a quick rest
   expect(exitsOfClients()).toEqual(['a1 left', 'a2 failed', 'a3 failed', 'a4 failed']);
 });
 
-test('an agent that has just started does not take a host that returns right after it as leaving', async () => {
-  const { system, clock } = await start();
-  const [first, second] = system.clients;
-  first!.stop();
-  await clock.settleFor(10_000);
-  second!.stop();
-  await clock.settleFor(10_000);
-  first!.start();
-  await clock.settleFor(50);
-  second!.start();
-  const states = new Set<string | undefined>();
-  first!.api!.membership.onChange(({ member }) => {
-    if (member.name === second!.name) states.add(member.state);
-  });
-  await clock.settleFor(5_000);
-  expect([...states]).toEqual(['alive']);
-});
-
 test('a host that was only cut off without a leader has not failed, although it restarts before the election', async () => {
   const { system, clock, exitsOfClients } = await start();
   const host = system.clients[0]!;

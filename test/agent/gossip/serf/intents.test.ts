@@ -123,3 +123,11 @@ test('a member that left at the largest Lamport time can still be sent to other 
   intents.onDiscovered(number);
   expect(core.serfMembers.ltime(number)).toBe(Number.MAX_SAFE_INTEGER);
 });
+
+test('a member that appears right after a push/pull listed it as left is alive, not leaving', () => {
+  const { intents, addMember, core } = make();
+  intents.receiveLeft('web', 5);
+  const { number } = addMember('web');
+  intents.onDiscovered(number);
+  expect(core.serfMembers.status(number)).toBe('alive');
+});
