@@ -45,6 +45,7 @@ const silent: AgentLogger = {
 };
 
 export class WholeSystem {
+  readonly truth: Truth = new Truth(this);
   readonly clock = new VirtualClock();
   readonly random: SeededRandom;
   readonly network: VirtualNetwork;
@@ -121,7 +122,7 @@ export class WholeSystem {
   start(): void {
     for (const host of this.hosts) host.start();
     for (const subscriber of this.subscribers) void this.#subscribe(subscriber);
-    new Truth(this).start();
+    this.truth.start();
   }
 
   /** Drops all packets between two groups, or does what `rule` says. Returns the function that repairs it. */

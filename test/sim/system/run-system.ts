@@ -118,6 +118,7 @@ class SystemRun {
   async #round(): Promise<void> {
     const { clock, violations } = this.#system;
     for (let left = this.#random.int(1, 7); left > 0 && violations.none; left--) {
+      this.#system.truth.sample();
       this.#faults.inject();
       await clock.settleFor(this.#random.between(0, this.#random.pick([500, 8_000])));
     }

@@ -22,7 +22,13 @@ export class Truth {
   }
 
   start(): void {
-    const { clock, hosts, network, receivers } = this.#system;
+    this.sample();
+    this.#system.clock.after(sampleMs, () => this.start());
+  }
+
+  /** Call it before each fault, or a state that lasts less than the interval is missed. */
+  sample(): void {
+    const { hosts, network, receivers } = this.#system;
     const { rules } = network.firewall;
     let state = `${receivers.changes}`;
     for (const { up, host, history } of hosts)
@@ -32,7 +38,6 @@ export class Truth {
       this.#recordHosts();
       this.#recordOwnFailures();
     }
-    clock.after(sampleMs, () => this.start());
   }
 
   #recordHosts(): void {
