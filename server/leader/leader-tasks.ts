@@ -81,7 +81,8 @@ export class LeaderTasks {
   #liveness: Liveness | null = null;
   /** Null while this server is not the leader. */
   #leading: { readonly term: number; readonly controller: AbortController } | null = null;
-  #knowsLeader = false;
+  /** Null while this server knows no leader. */
+  #leaderTerm: number | null = null;
   /** When this server lost the last leader, in Unix milliseconds; null when it has seen none since its start. */
   #leaderLostMs: number | null = null;
 
@@ -140,8 +141,10 @@ export class LeaderTasks {
   }
 
   onSoftState({ leader, role, term }: SoftState): void {
-    if (this.#knowsLeader && leader === null) this.#leaderLostMs = this.#options.clock.wallMs();
-    this.#knowsLeader = leader !== null;
+    // A leader that could not even commit its election has not ended the time without one.
+    const hasLed = this.#leaderTerm !== null && this.#leaderTerm === this.#leader.state().electedTerm;
+    if (hasLed && leader === null) this.#leaderLostMs = this.#options.clock.wallMs();
+    this.#leaderTerm = leader === null ? null : term;
     if (role === 'leader' && term === this.#leading?.term) return;
     this.stop();
     if (role !== 'leader') return;
