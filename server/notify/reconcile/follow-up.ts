@@ -3,6 +3,7 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { activeTargets } from '../routing.ts';
+import { lastingMs } from '../suppression/flapping.ts';
 import { stillFailingText } from '../text/context-text.ts';
 import { alertOf, asListed, contentOf, failingContent, noticeOf, notify, shortOutput } from './content.ts';
 import type { Pass } from './pass.ts';
@@ -10,8 +11,6 @@ import type { ReceiverInput } from './types.ts';
 
 /** Flapping ends after this time without a change. */
 const steadyMs = 300_000;
-/** A flapping check that has failed for this time without a break is notified as failing. */
-const lastingMs = 60_000;
 /** A critical problem is notified as a warning after this time, so that a value near its limit does not send every change. */
 const improvedMs = 30_000;
 /** In place of `group_interval`, for problems of several routes. */

@@ -4,7 +4,7 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { earliest, type Now, never } from '../now.ts';
 import { activeTarget, defaultDelayMs, type Target, targetsOf } from '../routing.ts';
-import { type Flap, updateFlap } from '../suppression/flapping.ts';
+import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
 import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/suppression.ts';
 import type { NewNotice, Notified, Progress, ReconcileInput } from './types.ts';
 
@@ -98,7 +98,9 @@ export class Pass {
 
   /** The problem of a service is also acknowledged when all its causes are. */
   acknowledgedBy(problem: Problem): string | null {
-    const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.memberships(each));
+    const isLasting = ({ current, changedMs }: Member) =>
+      current !== null && this.hasReached(changedMs + lastingMs);
+    const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.memberships(each), isLasting);
     const inherited = this.causes(problem).map(by);
     return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));
   }

@@ -20,6 +20,8 @@ const samplesMax = 20;
 const sampleMs = 60_000;
 const flappingPercent = 20;
 const steadyPercent = 5;
+/** A flapping check that has failed for this time without a break is notified as failing. */
+export const lastingMs = 60_000;
 
 /**
  * The state at this time, after a change of status if `hasChanged`. A first result is no change. Null when there is nothing left to

@@ -42,12 +42,15 @@ export function acknowledgedBy(
   { acknowledgements }: Readonly<State>,
   problem: Problem,
   memberships: ReadonlyArray<{ readonly incident: Incident; readonly member: Member }>,
+  isLasting: (member: Member) => boolean,
 ): string | null {
   if (acknowledgements.size === 0) return null;
   const flapping = memberships.filter(
     ({ member }) =>
       member.flapping !== 'no' &&
       member.isAcknowledged &&
+      // The person has acknowledged short failures, not one that began later and lasts.
+      !isLasting(member) &&
       (member.severity === 'critical' || problem.severity === 'warning'),
   );
   const fromOffset = Math.min(

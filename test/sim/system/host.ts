@@ -151,7 +151,7 @@ export class SystemHost {
 
   /** The next start uses another `node_name`. */
   rename(name: string): void {
-    this.histories.push(new NodeHistory(name));
+    this.histories.push(new NodeHistory(name, this.history));
   }
 
   /** The agent reloads its configuration with the current programs. */

@@ -10,7 +10,12 @@ import { checkOf, FsmHarness, put, turned } from '../../fsm-harness.ts';
 
 function who(harness: FsmHarness): string | null {
   const { state } = harness.fsm;
-  return acknowledgedBy(state, listProblems(state, harness).find(({ ended }) => ended === null)!, []);
+  return acknowledgedBy(
+    state,
+    listProblems(state, harness).find(({ ended }) => ended === null)!,
+    [],
+    () => false,
+  );
 }
 
 function acknowledge(harness: FsmHarness, fields: { incident?: string; node?: string; check?: string }) {
