@@ -8,21 +8,25 @@ const intervalMs = 4_000;
 const lateMs = 1_000;
 const earlierMax = 8;
 
+type Period = readonly [fromMs: number, untilMs: number];
+
 /** Times without a pause or restart, in Unix milliseconds. */
 export interface Runs {
   readonly sinceMs: number;
-  readonly earlier: ReadonlyArray<readonly [fromMs: number, untilMs: number]>;
+  readonly earlier: readonly Period[];
 }
 
 export class Uptime {
   readonly #clock: Clock;
   readonly #runs: StoredValue<Runs>;
+  readonly #lastLeave: Period | null;
   #sinceMs: number;
   #last: { readonly nowMs: number; readonly wallMs: number };
   #timer: Timer | undefined;
 
-  /** `lastRanMs`: Unix milliseconds at which the previous process is known to have run. */
-  constructor(clock: Clock, runs: StoredValue<Runs>, lastRanMs: number) {
+  /** `lastRanMs`: Unix milliseconds at which the previous process is known to have run; `leftMs`: at which it left, if it did. */
+  constructor(clock: Clock, runs: StoredValue<Runs>, lastRanMs: number, leftMs?: number) {
+    this.#lastLeave = leftMs === undefined ? null : [leftMs, clock.wallMs()];
     this.#clock = clock;
     this.#runs = runs;
     this.#beginRun(lastRanMs);
@@ -47,11 +51,12 @@ export class Uptime {
   report(): RpcCalls['agent.uptime']['answer'] {
     const runningMs = this.runningMs();
     const wallMs = this.#clock.wallMs();
-    const earlierRuns = (this.#runs.read()?.earlier ?? []).map(([fromMs, untilMs]) => ({
+    const agesOf = ([fromMs, untilMs]: Period) => ({
       fromAgoMs: wallMs - fromMs,
       untilAgoMs: wallMs - untilMs,
-    }));
-    return { runningMs, earlierRuns };
+    });
+    const earlierRuns = (this.#runs.read()?.earlier ?? []).map(agesOf);
+    return { runningMs, earlierRuns, ...(this.#lastLeave && { lastLeave: agesOf(this.#lastLeave) }) };
   }
 
   stop(): void {

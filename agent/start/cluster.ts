@@ -10,9 +10,11 @@ import { loadKeyring } from '../gossip-runtime/keyring-file.ts';
 import { localTags } from '../gossip-runtime/member-tags.ts';
 import { RetryJoin } from '../gossip-runtime/retry-join.ts';
 import type { GossipKeys } from '../gossip-runtime/thread-messages.ts';
+import type { StoredValue } from '../local/registrations.ts';
 import { makeAgentRpcHandlers } from '../server-client/callbacks.ts';
 import type { EmbeddedServer, ListeningServer } from '../server-client/embedded-server.ts';
 import { knownServers, otherDatacenterReason, SavedServers } from '../server-client/known-servers.ts';
+import type { LastRun } from '../server-client/own-absences.ts';
 import { OwnNodeId } from '../server-client/own-node-id.ts';
 import type { KnownServer } from '../server-client/server-pool.ts';
 import { Uptime } from '../server-client/uptime.ts';
@@ -29,6 +31,7 @@ export interface ClusterParts {
   readonly server: EmbeddedServer | null;
   readonly nodeId: OwnNodeId;
   readonly savedServers: SavedServers;
+  readonly lastRun: StoredValue<LastRun>;
   readonly retryJoin: RetryJoin;
   readonly uptime: Uptime;
   /** RPC methods that servers call on this agent. */
@@ -76,7 +79,10 @@ export async function startCluster(
     },
     onNameConflict: (node) => messages.receive({ kind: 'name-conflict', other: node }),
   });
-  const uptime = new Uptime(clock, local.store.value('uptime'), local.lastRanMs);
+  const lastRun = local.store.value<LastRun>('last-run');
+  const exit = lastRun.read()?.exit;
+  const leftMs = exit?.state === 'left' ? exit.fromMs : undefined;
+  const uptime = new Uptime(clock, local.store.value('uptime'), local.lastRanMs, leftMs);
   running.onStop(() => uptime.stop());
   const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, { token, uptime });
   const retryJoin = new RetryJoin({ clock, logger, config });
@@ -122,7 +128,19 @@ export async function startCluster(
   });
   running.onStop(() => gossipEvents.stop());
 
-  return { gossip, gossipEvents, messages, server, nodeId, savedServers, retryJoin, uptime, handlers, keys };
+  return {
+    gossip,
+    lastRun,
+    gossipEvents,
+    messages,
+    server,
+    nodeId,
+    savedServers,
+    retryJoin,
+    uptime,
+    handlers,
+    keys,
+  };
 }
 
 export function startRetryJoin(

@@ -6,7 +6,7 @@ import { AccessControl } from '../acl/access-control.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
 import { ObservationReporter } from '../server-client/observation-reporter.ts';
-import { type LastRun, OwnAbsences } from '../server-client/own-absences.ts';
+import { OwnAbsences } from '../server-client/own-absences.ts';
 import type { ServerPool } from '../server-client/server-pool.ts';
 import { startPool } from '../server-client/start-pool.ts';
 import { AntiEntropy } from '../sync/anti-entropy.ts';
@@ -60,7 +60,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
     rpc,
     node: nodeName,
     nodeId: identity.nodeId,
-    stored: local.store.value<LastRun>('last-run'),
+    stored: parts.lastRun,
     lastRanMs: local.lastRanMs,
     runningMs: parts.uptime.runningMs(),
   });

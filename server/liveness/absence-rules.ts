@@ -32,6 +32,8 @@ export interface AbsenceFacts {
   readonly uptimeMs: number | null;
   /** Times before that in which the agent ran without a pause. */
   readonly earlierRuns: ReadonlyArray<{ readonly fromAgoMs: number; readonly untilAgoMs: number }>;
+  /** From its last orderly stop until its start; null if it was not asked or did not leave. */
+  readonly lastLeave: { readonly fromAgoMs: number; readonly untilAgoMs: number } | null;
   readonly wallMs: number;
 }
 
@@ -82,6 +84,11 @@ const toWitness: Objections = {
       )
     );
   },
+  'the observer missed a leave, which the agent reports itself': ({ absence, lastLeave }) =>
+    absence.state === 'failed' &&
+    lastLeave !== null &&
+    absence.fromAgoMs <= lastLeave.fromAgoMs &&
+    absence.fromAgoMs >= lastLeave.untilAgoMs - refuteMs,
   'this server led at that time': (facts) =>
     facts.absence.fromAgoMs <= facts.leadingMs && (!facts.isAboutLeader || isUnconfirmed(facts)),
   'this server would have seen it too, and the agent does not confirm it': (facts) => {
@@ -168,6 +175,17 @@ function timesToWrite(facts: AbsenceFacts) {
   return wasCutOff ? { goneMs: startedMs, returnedMs: startedMs } : times;
 }
 
-function timesOf({ absence, wallMs }: AbsenceFacts) {
-  return { goneMs: timeOf(absence.fromAgoMs, wallMs), returnedMs: timeOf(absence.untilAgoMs ?? 0, wallMs) };
+function timesOf(facts: AbsenceFacts) {
+  const { absence, wallMs } = facts;
+  return { goneMs: timeOf(absence.fromAgoMs, wallMs), returnedMs: timeOf(returnedAgoMs(facts), wallMs) };
+}
+
+/** Old gossip can show a node as alive while it is down. It has not returned before the next start of its agent. */
+function returnedAgoMs({ absence, uptimeMs, earlierRuns }: AbsenceFacts): number {
+  const seenAgoMs = absence.untilAgoMs ?? 0;
+  const starts = earlierRuns.map(({ fromAgoMs }) => fromAgoMs);
+  const laterStarts = starts.filter((agoMs) => agoMs <= absence.fromAgoMs + refuteMs);
+  // The agent remembers only its last starts.
+  if (uptimeMs === null || laterStarts.length === starts.length) return seenAgoMs;
+  return Math.min(seenAgoMs, Math.max(uptimeMs, ...laterStarts));
 }

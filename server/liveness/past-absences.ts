@@ -51,10 +51,10 @@ export class PastAbsences {
       askServers(this.#context, facts.row!, { ping: false }),
       asksAgent ? this.#uptime(node) : null,
     ]);
-    const { runningMs: uptimeMs = null, earlierRuns = [] } = uptime ?? {};
+    const { runningMs: uptimeMs = null, earlierRuns = [], lastLeave = null } = uptime ?? {};
     const awaitsAgent =
       asksAgent && uptimeMs === null && Math.min(untilAgoMs ?? 0, facts.leadingMs) < connectMs;
-    return isEnough && !awaitsAgent ? { ...facts, answers, uptimeMs, earlierRuns } : null;
+    return isEnough && !awaitsAgent ? { ...facts, answers, uptimeMs, earlierRuns, lastLeave } : null;
   }
 
   async #uptime(node: string) {
@@ -83,6 +83,7 @@ export class PastAbsences {
       answers: [],
       uptimeMs: null,
       earlierRuns: [],
+      lastLeave: null,
       wallMs,
     };
   }

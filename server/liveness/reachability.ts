@@ -49,7 +49,7 @@ export class Reachability {
     const pair = [observer, node] as const;
     if (observer === node || this.#aliveRows(pair).length < 2) return;
     const nowMs = this.#context.clock.nowMs();
-    const key = JSON.stringify(pair);
+    const key = this.#keyOf(pair);
     const path = this.#paths.get(key);
     if (path !== undefined) {
       if (isRunning || isLasting(path)) path.lastMs = nowMs;
@@ -58,7 +58,13 @@ export class Reachability {
   }
 
   noteSuccess(observer: string, node: string): void {
-    this.#paths.delete(JSON.stringify([observer, node]));
+    this.#paths.delete(this.#keyOf([observer, node]));
+  }
+
+  /** Failed pings from before a host failed and returned do not count afterwards. */
+  #keyOf(pair: BrokenPath['pair']): string {
+    const { catalog } = this.#context.state();
+    return JSON.stringify(pair.map((name) => [name, catalog.node(name)?.life]));
   }
 
   #findWarnings(): void {

@@ -39,6 +39,8 @@ export const agentRpc = {
     runningMs: number;
     /** The last times before that in which it ran without a pause. Default: none. */
     earlierRuns?: ReadonlyArray<{ fromAgoMs: number; untilAgoMs: number }>;
+    /** From its orderly stop until its start, if the previous process left. */
+    lastLeave?: { fromAgoMs: number; untilAgoMs: number };
   }>(),
   /** Runs a check now. Rejects with BAD_REQUEST if it has no runs of its own, such as a TTL check. Otherwise as `agent.output`. */
   'agent.run': call(z.object({ node, check: id })).returns<{

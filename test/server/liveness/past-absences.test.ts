@@ -270,3 +270,17 @@ test('what an agent reports about itself waits for other members, and is not add
   await report(60_000);
   expect(harness.newEvents()).toHaveLength(2);
 });
+
+test('old gossip that shows a dead node as alive does not split its absence in two', async () => {
+  const earlierRuns = [{ fromAgoMs: 900_000, untilAgoMs: 95_000 }];
+  absences = new PastAbsences({ ...context, uptime: async () => ({ runningMs: 10_000, earlierRuns }) });
+  await absences.receive([absenceOf(90_000, 70_000), absenceOf(50_000, 10_000)], true);
+  expect(harness.events.map(({ ObservedAt }) => agoOf(ObservedAt))).toEqual([90_000, 10_000]);
+});
+
+test('an orderly stop is not logged as a failure because an observer missed the leave', async () => {
+  const lastLeave = { fromAgoMs: 62_000, untilAgoMs: 21_000 };
+  absences = new PastAbsences({ ...context, uptime: async () => ({ runningMs: 21_000, lastLeave }) });
+  await absences.receive([absenceOf(60_000, 20_000)], true);
+  expect(harness.newEvents()).toEqual([]);
+});
