@@ -84,11 +84,12 @@ const toWitness: Objections = {
       )
     );
   },
-  'the observer missed a leave, which the agent reports itself': ({ absence, lastLeave }) =>
-    absence.state === 'failed' &&
-    lastLeave !== null &&
-    absence.fromAgoMs <= lastLeave.fromAgoMs &&
-    absence.fromAgoMs >= lastLeave.untilAgoMs - refuteMs,
+  'the agent ran until it left, which it reports itself': ({ absence, lastLeave, earlierRuns }) => {
+    if (absence.state !== 'failed' || lastLeave === null) return false;
+    const run = earlierRuns.findLast(({ fromAgoMs }) => fromAgoMs >= lastLeave.fromAgoMs);
+    const ranAgoMs = Math.max(lastLeave.fromAgoMs, (run?.fromAgoMs ?? 0) - refuteMs);
+    return absence.fromAgoMs <= ranAgoMs && absence.fromAgoMs >= lastLeave.untilAgoMs - refuteMs;
+  },
   'this server led at that time': (facts) =>
     facts.absence.fromAgoMs <= facts.leadingMs && (!facts.isAboutLeader || isUnconfirmed(facts)),
   'this server would have seen it too, and the agent does not confirm it': (facts) => {

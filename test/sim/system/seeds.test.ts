@@ -49,3 +49,7 @@ test('seed 34: the checks of a host that started without a leader are in the cat
 /** Regression: the observer had heard from nobody, and postponed the failure although it reached another server over TCP. */
 test('seed 5: a server that is off for 20 s is logged despite splits, blocked UDP and a lost quorum', () =>
   expectConvergence({ seed: 5, minutes: 3 }));
+
+/** Regression: the observer was cut off, and took the restart as proof of the failure that it had declared. */
+test('seed 71: an orderly restart during a cut and without a leader is no failure', () =>
+  expectConvergence({ seed: 71, minutes: 3 }));
