@@ -66,7 +66,7 @@ export interface PoolStatus {
 interface Current {
   readonly server: KnownServer;
   readonly connection: ServerConnection;
-  /** Gossip has reported it as reachable; when it no longer does, the connection is closed. */
+  /** Gossip has reported it as reachable; when it no longer does, the agent changes to one that is. */
   isReachable: boolean;
 }
 
@@ -136,7 +136,8 @@ export class ServerPool implements Rpc {
     const servers = this.#ports.servers();
     if (current !== undefined) {
       const isReachable = servers.some(({ nodeId }) => nodeId === current.connection.peer.nodeId);
-      if (current.isReachable && !isReachable) this.#disconnect(current);
+      // If only the gossip port is blocked, all servers seem failed, and this connection alone shows them that the agent runs.
+      if (current.isReachable && !isReachable && servers.length > 0) this.#disconnect(current);
       current.isReachable ||= isReachable;
       this.#rebalanceLater();
     }
