@@ -64,6 +64,13 @@ test('all agents respond to a query, or only the selected one', async () => {
 test('without a server, other agents see the failed check of an agent', async () => {
   await web.fetch('PUT', '/v1/agent/check/register', { Name: 'job', TTL: '10m', Status: 'passing' });
   await server.process.kill();
+  // Until then, the few transmissions of an event may be spent on the dead server.
+  for (const agent of [web, shop]) {
+    await until('the failure of the server arrived', async () => {
+      const failed = await agent.get<LocalEvent[]>('/v1/events/local?kind=node.failed');
+      return failed?.some(({ Node }) => Node === 'server');
+    });
+  }
   const following = new ManagedProcess('follow', [
     ...[program, 'events', '--local', '--follow', '--kind', 'check.changed'],
     ...['--http-addr', shop.url],
@@ -83,12 +90,9 @@ test('without a server, other agents see the failed check of an agent', async ()
   const seen = await local();
   expect(seen.at(-1)).toMatchObject({ Output: 'slow', Cause: 'ttl' });
   expect(seen.at(-1)).not.toHaveProperty('Offset');
-  const reported = seen.length + seen.reduce((sum, { Omitted }) => sum + Omitted, 0);
-  expect(reported).toBe(flips + 1);
-  await until('the failure of the server arrived', async () => {
-    const failed = await shop.get<LocalEvent[]>('/v1/events/local?kind=node.failed');
-    return failed?.some(({ Node }) => Node === 'server');
-  });
+  // Gossip does not keep the order.
+  const reported = async () => (await local()).reduce((sum, { Omitted }) => sum + 1 + Omitted, 0);
+  await expect.poll(reported, { timeout: 30_000 }).toBe(flips + 1);
   server.restart();
   await until('the server is back', () => web.get<string>('/v1/status/leader'));
 });

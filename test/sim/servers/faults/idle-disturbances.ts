@@ -116,6 +116,8 @@ class IdleDisturbances {
     const { term } = leader.consensus!.raftNode.softState;
     this.#blockMessagesTo(isolated, [leader]);
     await this.#cluster.clock.settleFor(faultMs);
+    // Autopilot may have made it the second voter meanwhile. Then the leader has no majority and must step down.
+    if (leader.consensus !== null && !this.#haveMajority(isolated, leader)) return;
     const now = leader.consensus?.raftNode.softState;
     violations.check(
       now?.role === 'leader' && now.term === term,
@@ -187,8 +189,8 @@ class IdleDisturbances {
   }
 
   /** Whether the running servers have a majority without this one. */
-  #haveMajority(without: SimServer): boolean {
-    const { voters } = this.#leader.consensus!.raftNode.status().membership;
+  #haveMajority(without: SimServer, leader = this.#leader): boolean {
+    const { voters } = leader.consensus!.raftNode.status().membership;
     const voting = this.#present.filter((server) => server !== without && voters.includes(server.id));
     return voting.length >= majority(voters.length);
   }
