@@ -21,6 +21,11 @@ export class SavedServers {
     this.#datacenter = datacenter;
   }
 
+  /** The servers that gossip reports or has reported, except those that left. */
+  current(): readonly KnownServer[] {
+    return this.#saved.read() ?? [];
+  }
+
   /** Saves each change of the servers that gossip reports. */
   follow(membership: Membership): void {
     this.#save(membership);
@@ -30,7 +35,7 @@ export class SavedServers {
   }
 
   #save(membership: Membership): void {
-    const before = this.#saved.read() ?? [];
+    const before = this.current();
     const now = knownServers(membership, this.#datacenter);
     const ids = new Set(now.map(({ nodeId }) => nodeId));
     const others = before.filter(

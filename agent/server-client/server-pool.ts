@@ -1,10 +1,11 @@
 /**
  * The connection of a client agent to the servers. It uses one server until that one fails or leaves, or `server-change.ts` finds a
- * better one. The servers are known from gossip; until gossip knows one, the last known servers from disk are tried.
+ * better one. The servers are known from gossip. If none of those answers, the ones that it knew earlier are tried in the background.
  */
 import { setMaxListeners } from 'node:events';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Endpoint, Random, Timer } from '../../proto/host.ts';
+import { sleep } from '../../proto/notifier.ts';
 import type {
   CallMethod,
   CallOptions,
@@ -23,6 +24,8 @@ const retryMsMin = 250;
 const retryMsMax = 10_000;
 /** For this time after a failed round, calls fail with NO_SERVERS at once. */
 const failedRoundMs = 1_000;
+/** A saved server that is silent delays the next one by this time. The servers log an agent as failed after 4 s without contact. */
+const nextSavedMs = 500;
 /** Most elections are shorter. After this time without an answer or without a leader, other servers are asked. */
 const electionMs = 1_500;
 /** How long a call that failed with NO_LEADER waits for a server with a leader. */
@@ -50,8 +53,8 @@ export interface ServerPoolPorts {
   memberCount?(): number;
   /** Why gossip knows no servers, if there is a reason; otherwise ''. */
   noServersReason?(): string;
-  /** Last known servers from disk; used while gossip knows none. */
-  readonly savedServers: readonly KnownServer[];
+  /** Last known servers of this run and earlier ones, including those that are failed in gossip. */
+  savedServers(): readonly KnownServer[];
 }
 
 export interface PoolStatus {
@@ -78,6 +81,8 @@ export class ServerPool implements Rpc {
   #current: Current | undefined;
   #round: Promise<ServerConnection> | undefined;
   #retry: Timer | undefined;
+  #isFirstRound = true;
+  #isTryingSaved = false;
   #failedRounds = 0;
   #failedAtMs = Number.NEGATIVE_INFINITY;
   /** Runs for one pending call at a time. */
@@ -99,7 +104,7 @@ export class ServerPool implements Rpc {
       signal: this.#abort.signal,
       memberCount: () => ports.memberCount?.() ?? 0,
       current: () => this.#current?.connection,
-      others: () => this.#inOrder().filter(isOther),
+      others: () => this.#inOrder(this.#candidates()).filter(isOther),
       assigned: () => {
         const assigned = ports.assignedServer?.();
         return ports.servers().find((server) => server.name === assigned && isOther(server));
@@ -256,14 +261,44 @@ export class ServerPool implements Rpc {
 
   async #runRound(): Promise<ServerConnection> {
     this.#retry?.cancel();
-    for (const server of this.#inOrder()) {
-      const connection = await this.#connectTo(server);
-      if (connection !== undefined) return this.#setCurrent(server, connection);
+    // At the start, gossip has had no time to find a server.
+    const servers = this.#isFirstRound ? this.#candidates() : this.#ports.servers();
+    this.#isFirstRound = false;
+    for (const server of this.#inOrder(servers)) {
+      await this.#tryServer(server);
+      if (this.#current?.connection.usable) return this.#current.connection;
       if (this.#abort.signal.aborted) break;
     }
     this.#failedAtMs = this.#ports.clock.nowMs();
     this.#retryLater();
+    void this.#trySaved(servers);
     throw this.#abort.signal.aborted ? new ExpectedError('STOPPING') : this.#noServers();
+  }
+
+  /** Gossip is wrong about the servers when only its port is blocked. Usually it is right, so no call waits for these attempts. */
+  async #trySaved(tried: readonly KnownServer[]): Promise<void> {
+    if (this.#isTryingSaved) return;
+    this.#isTryingSaved = true;
+    const { signal } = this.#abort;
+    const triedIds = new Set(tried.map(({ nodeId }) => nodeId));
+    const untried = this.#ports.savedServers().filter(({ nodeId }) => !triedIds.has(nodeId));
+    const attempts: Promise<void>[] = [];
+    for (const server of this.#inOrder(untried)) {
+      if (signal.aborted || this.#current !== undefined) break;
+      const attempt = this.#tryServer(server);
+      attempts.push(attempt);
+      await Promise.race([attempt, sleep(this.#ports.clock, nextSavedMs, signal)]);
+    }
+    this.#isTryingSaved = false;
+    await Promise.all(attempts);
+  }
+
+  /** Of attempts that overlap, the first connection is kept. */
+  async #tryServer(server: KnownServer): Promise<void> {
+    const connection = await this.#connectTo(server);
+    if (connection === undefined) return;
+    if (this.#current?.connection.usable) void connection.close();
+    else this.#setCurrent(server, connection);
   }
 
   /** Begins with Consul's text, which clients know. */
@@ -286,7 +321,7 @@ export class ServerPool implements Rpc {
     return undefined;
   }
 
-  #setCurrent(server: KnownServer, connection: ServerConnection): ServerConnection {
+  #setCurrent(server: KnownServer, connection: ServerConnection): void {
     const { nodeId, node } = connection.peer;
     const isReachable = this.#ports.servers().some((known) => known.nodeId === nodeId);
     const current = { server: { nodeId, name: node, address: server.address }, connection, isReachable };
@@ -297,7 +332,6 @@ export class ServerPool implements Rpc {
     connection.onUnusable(() => this.#onLost(current));
     this.#rebalanceLater();
     for (const listener of this.#listeners) listener();
-    return connection;
   }
 
   #disconnect(current: Current): void {
@@ -324,14 +358,14 @@ export class ServerPool implements Rpc {
 
   #candidates(): readonly KnownServer[] {
     const servers = this.#ports.servers();
-    return servers.length > 0 ? servers : this.#ports.savedServers;
+    return servers.length > 0 ? servers : this.#ports.savedServers();
   }
 
   /** The assigned server first, the one that was lost last at the end, the others in random order. */
-  #inOrder(): readonly KnownServer[] {
+  #inOrder(servers: readonly KnownServer[]): readonly KnownServer[] {
     const assigned = this.#ports.assignedServer?.();
     const keyOf = ({ name }: KnownServer) => (name === assigned ? -1 : this.#ports.random.unit());
-    return this.#candidates()
+    return servers
       .map((server) => ({ server, key: server.nodeId === this.#lostId ? 1 : keyOf(server) }))
       .sort((one, other) => one.key - other.key)
       .map(({ server }) => server);

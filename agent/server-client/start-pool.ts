@@ -15,7 +15,7 @@ export interface StartPoolPorts {
   readonly datacenter: string;
   readonly folder: DataFolder;
   /** Last known servers. */
-  readonly savedServers: readonly KnownServer[];
+  savedServers(): readonly KnownServer[];
   readonly nodeId: Pick<NodeIdCheck, 'ask' | 'askSoon'>;
   readonly membership: Membership;
   readonly network: StreamNetwork;
@@ -55,7 +55,7 @@ export function startPool(ports: StartPoolPorts): ServerPool {
     assignedServer: () => assignedServer(membership, ports.datacenter, ports.node),
     memberCount: () => membership.members().length,
     noServersReason: () => otherDatacenterReason(membership, ports.datacenter),
-    savedServers: ports.savedServers,
+    savedServers: () => ports.savedServers(),
     connect: async (address, signal) => {
       const connection = await connectRpc(address, host, { signal });
       // Before the first journal record: the agent with a copied data directory would overwrite the services of the original.

@@ -46,7 +46,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
           logger,
           keys,
           onBug,
-          savedServers: savedServers.found,
+          savedServers: () => savedServers.current(),
           nodeId: nodeId.check,
           membership: gossip,
           handlers,

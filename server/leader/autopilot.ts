@@ -162,12 +162,14 @@ export class Autopilot {
    * or with QUORUM when too few of the new voters would be healthy.
    */
   async addVoter(id: ServerId): Promise<void> {
+    const isLearner = this.#ports.raftNode.status().membership.learners.includes(id);
+    const isResponding = isLearner && (await this.#joinCandidates.isResponding(id));
     const status = this.#ports.raftNode.status();
     const { voters, learners } = status.membership;
     if (voters.includes(id)) return;
     if (!learners.includes(id)) throw new ExpectedError('NOT_FOUND', `${id} is not a server of this cluster`);
     const peer = status.peers.find((each) => each.id === id);
-    if (peer === undefined || !isHealthy(status, peer, this.#limits)) {
+    if (!isResponding || peer === undefined || !isHealthy(status, peer, this.#limits)) {
       const lag = Math.max(0, status.commit - (peer?.match ?? 0));
       throw new ExpectedError(
         'BUSY',
@@ -210,12 +212,13 @@ export class Autopilot {
    */
   async #run(): Promise<void> {
     const { raftNode } = this.#ports;
+    const learner = await this.#findPromotable();
     const status = raftNode.status();
     if (!raftNode.isLeader || status.membership.outgoing !== null) return;
     this.#observe(status);
     const target =
       this.#movedTarget(status.membership) ??
-      this.#promotedTarget(status) ??
+      this.#promotedTarget(status, learner) ??
       this.#prunedTarget(status.membership);
     if (target !== null) return this.#change(target);
     const damaged = await this.#findDamaged(status);
@@ -254,14 +257,27 @@ export class Autopilot {
     return Object.keys(addresses).length === 0 ? null : { ...membership, addresses };
   }
 
-  #promotedTarget(status: RaftStatus): MembershipTarget | null {
-    const { voters, learners } = status.membership;
+  /** A learner that was just cut off is healthy for some more ticks, and as a voter it could cost the quorum. So it is asked first. */
+  async #findPromotable(): Promise<ServerId | null> {
+    const [learner] = this.#stableLearners(this.#ports.raftNode.status().membership);
+    if (learner === undefined) return null;
+    if (await this.#joinCandidates.isResponding(learner)) return learner;
+    this.#healthySince.delete(learner);
+    return null;
+  }
+
+  #stableLearners({ voters, learners }: Membership): ServerId[] {
     const nowMs = this.#ports.clock.nowMs();
-    const [learner] = learners.filter(
+    return learners.filter(
       (id) =>
         isOver(this.#healthySince.get(id), this.#limits.stableMs, nowMs) && !this.#isCopyOfVoter(id, voters),
     );
-    if (learner === undefined) return null;
+  }
+
+  #promotedTarget(status: RaftStatus, learner: ServerId | null): MembershipTarget | null {
+    if (learner === null || !this.#stableLearners(status.membership).includes(learner)) return null;
+    const { voters, learners } = status.membership;
+    const nowMs = this.#ports.clock.nowMs();
     const [dead] = this.config().cleanupDeadServers
       ? voters.filter((id) => isOver(this.#deadSince.get(id), this.#limits.deadMs, nowMs))
       : [];

@@ -50,12 +50,22 @@ export class JoinCandidates {
 
   /** Whether the server reports a corrupt log; false when it does not answer. */
   async isDamaged(id: ServerId): Promise<boolean> {
+    return (await this.#memberStatus(id))?.damaged === true;
+  }
+
+  /** Whether the server answers now, as an intact member of this cluster. */
+  async isResponding(id: ServerId): Promise<boolean> {
+    return (await this.#memberStatus(id))?.damaged === false;
+  }
+
+  /** Null when the server does not answer, or belongs to another cluster. */
+  async #memberStatus(id: ServerId): Promise<BootstrapStatus | null> {
     try {
-      const { damaged, clusterId } = await this.#ask(id);
-      return damaged && clusterId === this.#ports.identity.clusterId;
+      const status = await this.#ask(id);
+      return status.clusterId === this.#ports.identity.clusterId ? status : null;
     } catch (error) {
       if (!isExpected(error)) throw error;
-      return false;
+      return null;
     }
   }
 

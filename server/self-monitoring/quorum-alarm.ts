@@ -103,7 +103,7 @@ export class QuorumAlarm {
     if (this.#progress === null || this.#otherServers().length > 0) return;
     // Otherwise the progress of a moment ago would end the alarm while this process stops.
     this.#isExiting = true;
-    this.#loss ??= this.#describe('The last server has stopped because of an error.');
+    this.#loss ??= this.#describe(`Server ${this.#name()} has stopped because of an error, and it reaches no other voter.`);
     const names = notify.config()?.onQuorumLoss.filter((name) => !this.#isNotified(name)) ?? [];
     const sent = Promise.all(names.map((name) => this.#send(name, 'quorum_lost')));
     await Promise.race([sent, sleep(clock, exitMsMax, this.#stopped.signal)]);
@@ -190,7 +190,7 @@ export class QuorumAlarm {
         check: '',
         name: '',
         status: member.state,
-        output: member.exitReason ?? '',
+        output: member.exitReason || (member.state === 'failed' ? `${this.#name()} cannot reach ${member.name}` : ''),
         offset: 0,
         sinceMs: Math.min(member.sinceMs, createdMs),
         resolvedMs: null,
@@ -209,12 +209,16 @@ export class QuorumAlarm {
 
   /** A server cannot tell a stopped majority from one that works without it. '' if the silent servers are no majority. */
   #describeMinority(): string {
-    const { id, gossip, consensus } = this.#options;
+    const { id, consensus } = this.#options;
     const { voters } = consensus.raftNode.status().membership;
     const silent = voters.filter((voter) => voter !== id).length - this.#answers;
     if (2 * silent <= voters.length) return '';
-    const name = gossip.members().find((member) => member.id === id)?.name ?? id;
-    return `Server ${name} gets no answer from ${silent} of the ${voters.length} servers. If those run and reach each other, they still notify failures.`;
+    return `Server ${this.#name()} gets no answer from ${silent} of the ${voters.length} servers. If those run and reach each other, they still notify failures.`;
+  }
+
+  #name(): string {
+    const { id, gossip } = this.#options;
+    return gossip.members().find((member) => member.id === id)?.name ?? id;
   }
 
   /** Never rejects. A receiver that fails does not delay the others. */
@@ -251,6 +255,7 @@ export class QuorumAlarm {
       sequence: 0,
       receiver: name,
       lane: '',
+      note: this.#name(),
       kind,
       severity: 'critical' as const,
     };

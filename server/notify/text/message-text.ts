@@ -16,10 +16,11 @@ const memberOutputCharsMax = 100;
  * are one thread there too.
  */
 export function summaryOf(content: Headline): string {
-  const { alerts, total, kind } = content;
-  if (kind === 'quorum_lost')
-    return 'A server reports a lost quorum: failures may not be notified until it is back';
-  if (kind === 'quorum_back') return 'The servers have a quorum again';
+  const { alerts, total, kind, note } = content;
+  // The sender may be cut off from a majority that works, so these say only what it sees.
+  const sender = note ? `Server ${note}` : 'A server';
+  if (kind === 'quorum_lost') return `${sender} cannot reach a working quorum: failures may not be notified`;
+  if (kind === 'quorum_back') return `${sender} reaches a working quorum again`;
   const [first] = alerts;
   const subject = first === undefined ? '' : total === 1 ? subjectOf(first) : groupOf(alerts, total);
   return `[${stateOf(content)}] ${subject}`;

@@ -26,7 +26,7 @@ function setUp() {
     random: new SeededRandom('feed'),
     connect: (address) => servers.connect(address),
     servers: () => servers.known('s1', 's2', 's3'),
-    savedServers: [],
+    savedServers: () => [],
   });
   return { clock, servers, pool };
 }

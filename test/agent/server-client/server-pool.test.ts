@@ -15,7 +15,7 @@ function setUp(alive: string[], savedServers: string[] = []) {
     random: new SeededRandom('pool'),
     connect: (address) => servers.connect(address),
     servers: () => gossip,
-    savedServers: servers.known(...savedServers),
+    savedServers: () => servers.known(...savedServers),
   });
   const setServers = (...names: string[]) => {
     gossip.splice(0, gossip.length, ...servers.known(...names));
@@ -50,7 +50,7 @@ test('the agents are distributed over the servers', async () => {
       random: new SeededRandom(seed),
       connect: (address) => servers.connect(address),
       servers: () => servers.known('s1', 's2', 's3'),
-      savedServers: [],
+      savedServers: () => [],
     });
     await pool.call('status', {});
     used.add(pool.status().used!.name);
@@ -126,6 +126,14 @@ test('the connection is closed when gossip reports the server as failed, but not
   expect(pool.status().used?.name).toBe('s1');
 });
 
+test('a server that is failed in gossip is used when the others refuse the connection', async () => {
+  const { clock, servers, pool } = setUp(['s1'], ['s1', 's2']);
+  servers.down.add('s1');
+  pool.start();
+  await clock.settleFor(1);
+  expect(pool.status().used?.name).toBe('s2');
+});
+
 test('a new server is tried at once', async () => {
   const { clock, pool, setServers } = setUp([]);
   let connected = 0;
@@ -175,7 +183,7 @@ test('without servers, the error has the reason', async () => {
     connect: () => Promise.reject(new Error('not reached')),
     servers: () => [],
     noServersReason: () => 'they are in datacenter "east"',
-    savedServers: [],
+    savedServers: () => [],
   });
   await expect(pool.call('status', {})).rejects.toMatchObject({
     code: 'NO_SERVERS',
@@ -215,7 +223,7 @@ test('in a large cluster, an election or a new assignment does not make all agen
         servers: () => servers.known('s1', 's2', 's3'),
         assignedServer: () => assigned,
         memberCount: () => 5_000,
-        savedServers: [],
+        savedServers: () => [],
       }),
   );
   servers.answers['leader.time'] = () => {

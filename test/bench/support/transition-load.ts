@@ -82,7 +82,7 @@ class LoadAgent {
       random,
       connect: (address, signal) => connectRpc(address, host, { signal }),
       servers: () => servers.map((address) => ({ nodeId: '', name: address.host, address })),
-      savedServers: [],
+      savedServers: () => [],
     });
     const own = {
       node: this.name,

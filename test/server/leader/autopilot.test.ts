@@ -41,6 +41,29 @@ test('a new server becomes a learner, and a voter after 10 healthy seconds', asy
   expect(kinds.map((event) => event.Kind)).toEqual(['server.added']);
 });
 
+test('a learner that goes silent just before its promotion stays a learner', async () => {
+  const cluster = new TestCluster('silent');
+  const leader = await cluster.grow(3);
+  const late = await addServer(cluster);
+  await cluster.settle(5_000);
+  const { servers } = await until(cluster, leader.rpc.call('server.health', {}));
+  const { stableSinceMs } = servers.find(({ id }) => id === late.id)!;
+  await cluster.settle(stableSinceMs + 9_900 - cluster.clock.wallMs());
+  late.crash();
+  await cluster.settle(5_000);
+  expect(leader.raft!.membership.learners).toEqual([late.id]);
+});
+
+test('an operator cannot promote a learner that has just gone silent', async () => {
+  const cluster = new TestCluster('silent');
+  const leader = await cluster.grow(3);
+  const late = await addServer(cluster);
+  await cluster.settle(5_000);
+  late.crash();
+  const promoted = until(cluster, leader.rpc.call('server.promote', { id: late.id, address: '' }));
+  await expect(promoted).rejects.toMatchObject({ code: 'BUSY' });
+});
+
 test('a server with a copied data directory does not vote while the original runs', async () => {
   const cluster = new TestCluster('copy');
   const leader = await cluster.grow(3);

@@ -147,7 +147,7 @@ export class SimAgent implements FakeMember {
           if (member.server === null || !isReachable(member)) return [];
           return [{ nodeId: member.id, name: member.name, address: member.server.rpc }];
         }),
-      savedServers,
+      savedServers: () => savedServers,
     });
   }
 

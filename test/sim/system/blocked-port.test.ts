@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { checkEventName } from '../../../agent/gossip-events/check-event.ts';
+import { knownServers } from '../../../agent/server-client/known-servers.ts';
+import { allTraffic } from '../machine/firewall.ts';
 import { WholeSystem } from './cluster.ts';
 import { notConverged } from './convergence.ts';
 
@@ -41,4 +43,36 @@ test('a failed check that cannot be sent is a warning within two minutes, and a 
   expect(system.violations.list).toEqual([]);
   const warnings = system.referenceLog.events.filter(({ Check }) => Check === '_agent_sync');
   expect(warnings.map(({ Node }) => Node)).toEqual(['a1']);
+});
+
+test('an agent in its first run whose gossip port is blocked changes to another server when its own is killed', async () => {
+  const system = await WholeSystem.create({ seed: 'no gossip', servers: 3, agents: 1 });
+  system.start();
+  await system.clock.settleFor(10_000);
+  const agent = system.clients[0]!;
+  const usedServer = () => system.servers.find(({ name }) => name === agent.api!.poolStatus()!.used?.name);
+  system.split([agent], { traffic: allTraffic.filter((traffic) => traffic !== 'rpc') });
+  await system.clock.settleFor(120_000);
+  expect(knownServers(agent.api!.membership, 'dc1')).toEqual([]);
+  const killed = usedServer()!;
+  killed.end('kill');
+  await system.clock.settleFor(20_000);
+  const failed = system.referenceLog.events.filter(({ Kind }) => Kind === 'node.failed');
+  expect(failed.map(({ Node }) => Node)).toEqual([killed.name]);
+  expect(usedServer()).toBeDefined();
+  expect(system.violations.list).toEqual([]);
+});
+
+test('calls do not wait for silent servers that are failed in gossip', async () => {
+  const system = await WholeSystem.create({ seed: 'no servers', servers: 1, agents: 1 });
+  system.start();
+  await system.clock.settleFor(10_000);
+  system.split(system.servers);
+  await system.clock.settleFor(90_000);
+  for (let call = 0; call < 20; call++) {
+    const answer = system.clients[0]!.api!.rpc.call('status', {}).catch((error) => error.code);
+    await system.clock.settleFor(1);
+    expect(await Promise.race([answer, 'pending'])).toBe('NO_SERVERS');
+    await system.clock.settleFor(700);
+  }
 });

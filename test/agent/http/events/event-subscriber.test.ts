@@ -60,7 +60,7 @@ function setUp() {
     random: new SeededRandom('hub'),
     connect: (address) => servers.connect(address),
     servers: () => servers.known('s1', 's2'),
-    savedServers: [],
+    savedServers: () => [],
   });
   let streams = 0;
   const stream = rpc.stream.bind(rpc);

@@ -70,7 +70,7 @@ test.each([
   ],
   ['[Flapping, now critical] Disk on web-1', contentOf([alertOn('web-1')], { kind: 'flapping' })],
   ['[Acknowledged] Disk on web-1', contentOf([alertOn('web-1')], { kind: 'acknowledged' })],
-  ['The servers have a quorum again', contentOf([], { kind: 'quorum_back' })],
+  ['Server s1 reaches a working quorum again', contentOf([], { kind: 'quorum_back', note: 's1' })],
 ])('title: %s', (expected, content) => {
   expect(title(content)).toBe(expected);
 });
