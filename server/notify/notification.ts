@@ -69,7 +69,7 @@ export interface Notification {
   readonly alerts: readonly Alert[];
   /** Number of alerts in the group, also those that `alerts` leaves out. */
   readonly total: number;
-  /** Who has acknowledged it, or what an outage concerns, such as `datacenter dc1`. */
+  /** Who has acknowledged it, what an outage concerns (`datacenter dc1`), or the server that reports on the quorum. */
   readonly note?: string;
   /** Lines about the cause, or about what still fails. */
   readonly context?: string;

@@ -103,7 +103,9 @@ export class QuorumAlarm {
     if (this.#progress === null || this.#otherServers().length > 0) return;
     // Otherwise the progress of a moment ago would end the alarm while this process stops.
     this.#isExiting = true;
-    this.#loss ??= this.#describe(`Server ${this.#name()} has stopped because of an error, and it reaches no other voter.`);
+    this.#loss ??= this.#describe(
+      `Server ${this.#name()} has stopped because of an error, and it reaches no other voter.`,
+    );
     const names = notify.config()?.onQuorumLoss.filter((name) => !this.#isNotified(name)) ?? [];
     const sent = Promise.all(names.map((name) => this.#send(name, 'quorum_lost')));
     await Promise.race([sent, sleep(clock, exitMsMax, this.#stopped.signal)]);
@@ -190,7 +192,9 @@ export class QuorumAlarm {
         check: '',
         name: '',
         status: member.state,
-        output: member.exitReason || (member.state === 'failed' ? `${this.#name()} cannot reach ${member.name}` : ''),
+        output:
+          member.exitReason ||
+          (member.state === 'failed' ? `${this.#name()} cannot reach ${member.name}` : ''),
         offset: 0,
         sinceMs: Math.min(member.sinceMs, createdMs),
         resolvedMs: null,

@@ -39,7 +39,8 @@ const values: Readonly<Record<NotificationPlaceholder, (content: Content, atMs: 
   time: timeOf,
   duration: ({ alerts }, atMs) => durationOf(alerts, atMs),
   context: ({ context = '' }) => context,
-  output: ({ alerts, total, kind }) => (total === 1 && kind !== 'quorum_back' ? (alerts[0]?.output.trim() ?? '') : ''),
+  output: ({ alerts, total, kind }) =>
+    total === 1 && kind !== 'quorum_back' ? (alerts[0]?.output.trim() ?? '') : '',
   members: (content) => (content.total > 1 && content.kind !== 'quorum_back' ? memberLines(content) : ''),
   total: ({ total }) => `${total}`,
   kind: ({ kind }) => kind,
