@@ -3,7 +3,8 @@
  * program; the default is the `consul` in PATH. `.ci/install-consul` gets version 1.8.7.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { writeFileSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,10 +13,10 @@ import { machineLine, median } from '../support/figures.ts';
 import { Program, until } from '../support/program.ts';
 import type { LoadResult } from '../support/raw-client.ts';
 
-const rollcall = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
+const ownTree = fileURLToPath(new URL('../../../..', import.meta.url));
 const consul = process.env.CONSUL ?? 'consul';
 const servers = 3;
-const portsPerAgent = 3;
+const portsPerAgent = 4;
 
 export const host = '127.0.0.1';
 
@@ -23,6 +24,16 @@ export interface Agent {
   readonly program: Program;
   /** Port of the HTTP API. */
   readonly port: number;
+  readonly dnsPort: number;
+}
+
+export interface ClusterOptions {
+  /** Number of client agents at the start. Default: 3. */
+  readonly clients?: number;
+  /** A built checkout of rollcall. Default: this one. */
+  readonly tree?: string | undefined;
+  /** More flags for Node.js. Default: none. */
+  readonly nodeFlags?: readonly string[];
 }
 
 export class Cluster {
@@ -30,8 +41,10 @@ export class Cluster {
   readonly #folder: string;
   readonly #firstPort: number;
   readonly #agents: Agent[] = [];
+  readonly #options: ClusterOptions;
 
-  constructor(name: Cluster['name'], folder: string, firstPort: number) {
+  constructor(name: Cluster['name'], folder: string, firstPort: number, options: ClusterOptions = {}) {
+    this.#options = options;
     this.name = name;
     this.#folder = folder;
     this.#firstPort = firstPort;
@@ -50,15 +63,15 @@ export class Cluster {
     return this.#agents.slice(servers);
   }
 
-  /** Starts three servers and three client agents. */
+  /** Starts three servers and the client agents. */
   async start(): Promise<void> {
-    for (let count = 0; count < servers; count++) await this.#spawn(true);
-    for (let count = 0; count < 3; count++) await this.addClient();
+    for (let count = 0; count < servers; count++) this.#spawn(true);
+    for (let count = 0; count < (this.#options.clients ?? 3); count++) await this.addClient();
   }
 
   /** Resolves when the new client agent is in the catalog. */
   async addClient(): Promise<Agent> {
-    const agent = await this.#spawn(false);
+    const agent = this.#spawn(false);
     await until(`an agent of ${this.name} has joined`, async () => {
       const response = await fetch(`http://${host}:${this.#firstPort}/v1/catalog/node/n${agent.port}`);
       return (await response.json()) ?? undefined;
@@ -77,7 +90,7 @@ export class Cluster {
     await Promise.all(this.#agents.map(({ program }) => program.stop()));
   }
 
-  async #spawn(server: boolean): Promise<Agent> {
+  #spawn(server: boolean): Agent {
     const port = this.#firstPort + portsPerAgent * this.#agents.length;
     const isConsul = this.name === 'consul';
     const file = join(this.#folder, `${port}.json`);
@@ -86,19 +99,28 @@ export class Cluster {
       data_dir: join(this.#folder, `${port}`),
       ...(server ? { server, bootstrap_expect: servers } : {}),
       bind_addr: host,
-      ports: { http: port, serf_lan: port + 1, server: port + 2, dns: -1, ...(isConsul && { serf_wan: -1 }) },
+      ports: {
+        http: port,
+        serf_lan: port + 1,
+        server: port + 2,
+        dns: port + 3,
+        ...(isConsul && { serf_wan: -1 }),
+      },
       retry_join: [`${host}:${this.#firstPort + 1}`],
       retry_interval: '1s',
       log_level: 'error',
       limits: { http_max_conns_per_client: 15_000 },
       ...(isConsul && { disable_update_check: true, performance: { raft_multiplier: 1 } }),
     };
-    await writeFile(file, JSON.stringify(config));
+    writeFileSync(file, JSON.stringify(config));
+    const { tree = ownTree, nodeFlags = [] } = this.#options;
+    const rollcall = join(tree, 'dist/agent/cli/main.js');
     const program = isConsul
       ? new Program(consul, ['agent', `-config-file=${file}`])
-      : new Program(process.execPath, [...nodeFlagsOfService(), rollcall, 'agent', '-c', file]);
-    this.#agents.push({ program, port });
-    return { program, port };
+      : new Program(process.execPath, [...nodeFlagsOfService(), ...nodeFlags, rollcall, 'agent', '-c', file]);
+    const agent = { program, port, dnsPort: port + 3 };
+    this.#agents.push(agent);
+    return agent;
   }
 }
 
@@ -135,7 +157,7 @@ export async function alternate<T>(
 }
 
 /** Rejects unless the response has status 200. */
-export async function put({ port }: Agent, path: string, body: unknown): Promise<void> {
+export async function put({ port }: Pick<Agent, 'port'>, path: string, body: unknown): Promise<void> {
   const response = await fetch(`http://${host}:${port}${path}`, {
     method: 'PUT',
     body: JSON.stringify(body),
