@@ -12,6 +12,8 @@ const errors = {
   CANNOT_WRITE: { status: 500, text: 'this server cannot write to its disk' },
   TOO_LARGE: { status: 413, text: 'Request body too large' },
   BUSY: { status: 503, text: 'too many requests are waiting' },
+  /** Reads have waited too long for time or memory. Writes are not affected. */
+  TOO_MANY_READS: { status: 429, text: 'too many large reads are waiting: try again later' },
   BAD_REQUEST: { status: 400, text: 'Bad request' },
   PERMISSION_DENIED: { status: 403, text: 'Permission denied' },
   /** No token has this secret, or it has expired. */

@@ -39,6 +39,7 @@ const meaning: Readonly<Record<ErrorCode, 'notWritten' | 'unknown' | 'rejected' 
   CANNOT_WRITE: 'rejected',
   BUSY: 'rejected',
   NO_SERVERS: 'final',
+  TOO_MANY_READS: 'final',
   TOO_LARGE: 'final',
   BAD_REQUEST: 'final',
   PERMISSION_DENIED: 'final',

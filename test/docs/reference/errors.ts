@@ -13,6 +13,7 @@ const advice: Readonly<Record<ErrorCode, string>> = {
   CANNOT_WRITE: 'Free space in the data directory of that server, or replace its disk.',
   TOO_LARGE: 'Send a smaller body.',
   BUSY: 'Retry after a pause, with fewer requests at a time.',
+  TOO_MANY_READS: 'Repeat the read later, or ask for less with a filter. Writes and events are not affected.',
   BAD_REQUEST: 'Correct the field or parameter that the message names.',
   PERMISSION_DENIED: 'Use a token with the right that the message names.',
   TOKEN_UNKNOWN: 'The token is wrong, deleted or expired. Use another one.',
