@@ -16,6 +16,13 @@ import { TokenReader } from './tokens.ts';
 export type { Filter } from './conditions.ts';
 export type { Field, Fields } from './fields.ts';
 
+/** A filter with its structure, from which a server sees which indexes it can use. */
+export type Expression = { readonly matches: Filter } & (
+  | { readonly kind: 'and' | 'or'; readonly parts: readonly Expression[] }
+  | { readonly kind: 'not' }
+  | { readonly kind: 'condition'; readonly condition: Condition }
+);
+
 /** Maximum nesting of groups and `not`. */
 const depthMax = 100;
 const expressionLengthMax = 4_096;
@@ -26,18 +33,24 @@ const expressionLengthMax = 4_096;
  * are too long for its regular expressions.
  */
 export function compileFilter(expression: string, fields: Fields): Filter {
+  return parseFilter(expression, fields).matches;
+}
+
+/** As `compileFilter`, with the structure of the expression. */
+export function parseFilter(expression: string, fields: Fields): Expression {
   const reader = new TokenReader(expression);
   if (expression.length > expressionLengthMax) {
     reader.fail(`a filter may have ${expressionLengthMax} characters, this one has ${expression.length}`);
   }
-  if (reader.atEnd()) return () => true;
+  if (reader.atEnd()) return { kind: 'and', parts: [], matches: () => true };
   const effort = new RegexEffort();
   const filter = new Parser(reader, fields, effort).either(0);
   if (!reader.atEnd()) reader.fail(`expected "and", "or" or the end, not "${reader.peek().text}"`);
-  return (row) => {
+  const matches: Filter = (row) => {
     effort.reset();
-    return filter(row);
+    return filter.matches(row);
   };
+  return { ...filter, matches };
 }
 
 const operators: ReadonlyArray<readonly [words: readonly string[], operator: Operator, isNegated?: true]> = [
@@ -63,24 +76,26 @@ class Parser {
     this.#effort = effort;
   }
 
-  either(depth: number): Filter {
+  either(depth: number): Expression {
     if (depth > depthMax) this.#reader.fail('the filter is nested too deeply');
     const parts = [this.#both(depth)];
     while (this.#reader.takeAll('or')) parts.push(this.#both(depth));
-    return parts.length === 1 ? parts[0]! : (row) => parts.some((part) => part(row));
+    if (parts.length === 1) return parts[0]!;
+    return { kind: 'or', parts, matches: (row) => parts.some((part) => part.matches(row)) };
   }
 
-  #both(depth: number): Filter {
+  #both(depth: number): Expression {
     const parts = [this.#negated(depth)];
     while (this.#reader.takeAll('and')) parts.push(this.#negated(depth));
-    return parts.length === 1 ? parts[0]! : (row) => parts.every((part) => part(row));
+    if (parts.length === 1) return parts[0]!;
+    return { kind: 'and', parts, matches: (row) => parts.every((part) => part.matches(row)) };
   }
 
-  #negated(depth: number): Filter {
+  #negated(depth: number): Expression {
     if (depth > depthMax) this.#reader.fail('the filter is nested too deeply');
     if (this.#reader.takeAll('not')) {
       const inner = this.#negated(depth + 1);
-      return (row) => !inner(row);
+      return { kind: 'not', matches: (row) => !inner.matches(row) };
     }
     if (this.#reader.takeAll('(')) {
       const inner = this.either(depth + 1);
@@ -91,7 +106,7 @@ class Parser {
   }
 
   /** `selector operator value`, or `value [not] in selector`. */
-  #comparison(): Filter {
+  #comparison(): Expression {
     const reader = this.#reader;
     const subject = reader.take('a selector or a value');
     const isNegated = reader.peekWord('not');
@@ -111,7 +126,7 @@ class Parser {
     operator: Operator,
     isNegated: boolean,
     given: ReturnType<TokenReader['take']> | null,
-  ): Filter {
+  ): Expression {
     const reader = this.#reader;
     if (selector.kind !== 'word') return reader.failAt(selector, `"${selector.text}" is not a selector`);
     const found = findField(this.#fields, selector.path);
@@ -121,6 +136,7 @@ class Parser {
     if (value?.kind === 'sign') reader.failAt(value, `"${value.text}" is not a value`);
     const condition: Condition = { field: found, operator, isNegated, value: value?.text ?? '' };
     const compiled = compileCondition(condition, this.#effort);
-    return typeof compiled === 'string' ? reader.failAt(value ?? selector, compiled) : compiled;
+    if (typeof compiled === 'string') return reader.failAt(value ?? selector, compiled);
+    return { kind: 'condition', condition, matches: compiled };
   }
 }

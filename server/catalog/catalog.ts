@@ -3,10 +3,13 @@
  * Only the state machine writes here.
  */
 import { assert } from '../../proto/assert.ts';
+import type { ServiceName } from '../../proto/rpc.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
 import { Discovery } from './discovery.ts';
 import { Indexes, statusTopic, topicOf } from './indexes.ts';
+import { Lookups } from './lookups.ts';
 import { NodeRows } from './node-rows.ts';
+import { ServiceNames } from './service-names.ts';
 
 /** Sorted names. */
 export interface CatalogChanges {
@@ -25,9 +28,13 @@ export class Catalog {
   readonly #nameOfId = new Map<string, string>();
   readonly #services = new NodeRows<ServiceRow>();
   readonly #checks = new NodeRows<CheckRow>();
-  /** Service name → nodes that run it, with the number of instances. */
-  readonly #hosts = new Map<string, Map<string, number>>();
+  readonly lookups = new Lookups();
+  readonly #serviceNames = new ServiceNames((name) => this.#tagsOf(name));
   #sortedNames: readonly string[] | null = null;
+
+  get nodeCount(): number {
+    return this.#nodes.size;
+  }
 
   node(name: string): NodeRow | undefined {
     return this.#nodes.get(name);
@@ -40,7 +47,7 @@ export class Catalog {
   }
 
   nodeIgnoringCase(name: string): NodeRow | undefined {
-    const found = nameIgnoringCase(this.#nodes.keys(), name);
+    const [found] = [...this.lookups.nodeName.nodes(name.toLowerCase()).keys()].sort();
     return found === undefined ? undefined : this.#nodes.get(found);
   }
 
@@ -75,12 +82,17 @@ export class Catalog {
 
   /** The name of a service as it was registered: this one, or one that differs only in case. */
   findServiceName(name: string): string {
-    return this.#hosts.has(name) ? name : (nameIgnoringCase(this.#hosts.keys(), name) ?? name);
+    return this.#serviceNames.find(name);
+  }
+
+  /** All services with their tags, by name. */
+  serviceNames(): ServiceName[] {
+    return this.#serviceNames.list();
   }
 
   /** Names of the nodes that run an instance of this service, sorted. */
   nodesWithService(serviceName: string): string[] {
-    return [...(this.#hosts.get(serviceName)?.keys() ?? [])].sort();
+    return [...this.lookups.serviceName.nodes(serviceName).keys()].sort();
   }
 
   /** Updates `discovery`, and returns what has changed since the last call. */
@@ -104,6 +116,7 @@ export class Catalog {
       this.indexes.wake(topicOf('nodeChecks', row.id));
     }
     this.#nodes.set(row.name, row);
+    this.lookups.updateNode(row.name, before, row);
     this.#nodeChanged(row.name, row.modifyIndex);
     for (const name of this.#serviceNamesOf(row.name)) {
       this.indexes.change(topicOf('instances', name), row.modifyIndex);
@@ -132,6 +145,7 @@ export class Catalog {
     if (row === undefined) return;
     this.#removeId(row.id, index);
     this.#nodes.delete(name);
+    this.lookups.updateNode(name, row, undefined);
     this.#sortedNames = null;
     this.#nodeChanged(name, index);
     this.indexes.change(topicOf('nodeChecks', name), index, false);
@@ -146,23 +160,22 @@ export class Catalog {
   putService(row: ServiceRow): void {
     const before = this.#services.get(row.node, row.id);
     this.#services.put(row);
-    if (before?.name !== row.name) {
-      const hosts = this.#hosts.get(row.name) ?? new Map<string, number>();
-      hosts.set(row.node, (hosts.get(row.node) ?? 0) + 1);
-      this.#hosts.set(row.name, hosts);
-      if (before !== undefined) this.#removeInstance(before, row.modifyIndex);
-    }
+    this.lookups.updateService(row.node, before, row);
+    if (before !== undefined && before.name !== row.name) this.#removeInstance(before, row.modifyIndex);
+    if (before?.name !== row.name || !hasSameTags(before, row)) this.#serviceNames.update(row.name, true);
     this.#serviceChanged(row, row.modifyIndex);
   }
 
   removeService(node: string, id: string, index: number): void {
     const row = this.#services.remove(node, id);
+    this.lookups.updateService(node, row, undefined);
     if (row !== undefined) this.#removeInstance(row, index);
   }
 
   putCheck(row: CheckRow): void {
     const before = this.#checks.get(row.node, row.id);
     this.#checks.put(row);
+    this.lookups.updateCheck(row.node, before, row);
     const hadOtherTopics =
       before !== undefined && (before.status !== row.status || before.serviceName !== row.serviceName);
     if (hadOtherTopics) this.#checkChanged(before, row.modifyIndex);
@@ -171,6 +184,7 @@ export class Catalog {
 
   removeCheck(node: string, id: string, index: number): void {
     const row = this.#checks.remove(node, id);
+    this.lookups.updateCheck(node, row, undefined);
     if (row !== undefined) this.#checkChanged(row, index);
   }
 
@@ -189,7 +203,7 @@ export class Catalog {
   }
 
   #serviceChanged({ node, name }: ServiceRow, index: number): void {
-    const exists = this.#hosts.has(name);
+    const exists = this.#hasService(name);
     this.#changedNodes.add(node);
     this.indexes.change('services', index);
     this.indexes.change(topicOf('node', node), index, this.#nodes.has(node));
@@ -207,7 +221,7 @@ export class Catalog {
     // A node that left is listed only while it has checks.
     if (row?.state === 'left') this.#nodeChanged(node, index);
     if (serviceName !== '') {
-      const exists = this.#hosts.has(serviceName);
+      const exists = this.#hasService(serviceName);
       this.indexes.change(topicOf('serviceChecks', serviceName), index, exists);
       this.indexes.change(topicOf('health', serviceName), index, exists);
     } else {
@@ -219,19 +233,26 @@ export class Catalog {
     return new Set(this.#services.of(node).map(({ name }) => name));
   }
 
+  #hasService(name: string): boolean {
+    return this.lookups.serviceName.count(name) > 0;
+  }
+
+  #tagsOf(serviceName: string): string[] {
+    const found = new Set<string>();
+    for (const node of this.nodesWithService(serviceName)) {
+      for (const { name, tags } of this.servicesOf(node)) {
+        if (name === serviceName) for (const tag of tags) found.add(tag);
+      }
+    }
+    return [...found];
+  }
+
   #removeInstance(row: ServiceRow, index: number): void {
-    const hosts = this.#hosts.get(row.name);
-    const left = (hosts?.get(row.node) ?? 0) - 1;
-    assert(hosts !== undefined && left >= 0, `instance ${row.node}/${row.id} of ${row.name} was not counted`);
-    if (left > 0) hosts.set(row.node, left);
-    else hosts.delete(row.node);
-    if (hosts.size === 0) this.#hosts.delete(row.name);
+    this.#serviceNames.update(row.name, this.#hasService(row.name));
     this.#serviceChanged(row, index);
   }
 }
 
-function nameIgnoringCase(names: Iterable<string>, wanted: string): string | undefined {
-  const lower = wanted.toLowerCase();
-  for (const name of names) if (name.length === wanted.length && name.toLowerCase() === lower) return name;
-  return undefined;
+function hasSameTags({ tags: a }: ServiceRow, { tags: b }: ServiceRow): boolean {
+  return a.length === b.length && a.every((tag, at) => tag === b[at]);
 }

@@ -2,21 +2,63 @@
  * Catalog queries. Rows are sorted by node name, then by id. A node that left without services and checks is not returned,
  * although its row still stores the journal revision.
  */
+
+import type { Access } from '../../proto/acl/access.ts';
+import { needsNodes } from '../../proto/filter/catalog-selection.ts';
 import type { CatalogQuery, CatalogRows } from '../../proto/rpc.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
+import { type Candidates, candidatesOf, intersection, union } from './candidates.ts';
 import type { Catalog } from './catalog.ts';
 import { statusTopic, topicOf } from './indexes.ts';
 
-/** All rows of a query, whoever asks. */
-export function selectRows(catalog: Catalog, query: CatalogQuery): CatalogRows {
-  const nodes = query.withNodes ? shownNodes(catalog) : [];
-  return { nodes, services: [], checks: [], ...rowsOf(catalog, query) };
+/**
+ * The rows of a query before access control and `applySelection`. `access` only decides which indexes may be used. Throws BAD_REQUEST
+ * for an invalid filter.
+ */
+export function selectRows(catalog: Catalog, query: CatalogQuery, access: Access): CatalogRows {
+  if (query.of === 'serviceNames' && query.select === undefined) {
+    return { nodes: [], services: [], checks: [], serviceNames: catalog.serviceNames() };
+  }
+  return rowsOfNodes(catalog, query, nodesOf(catalog, query, candidatesOf(catalog.lookups, query, access)));
+}
+
+/** Sorted names of those candidates that can have rows of the query, whatever its `select`. */
+export function nodesOf(
+  catalog: Catalog,
+  query: CatalogQuery,
+  candidates: Candidates = null,
+): readonly string[] {
+  const found = intersection([indexedNodes(catalog, query), candidates]);
+  if (found === null) return catalog.names();
+  const isFound = (name: string) => found.has(name);
+  // Sorting many names takes longer than testing all of them.
+  if (found.size > catalog.nodeCount / 4) return catalog.names().filter(isFound);
+  return [...new Set(found.keys())].filter(isFound).sort();
+}
+
+/** As `selectRows`, for these nodes only. The names may be of any nodes, also of removed ones. */
+export function rowsOfNodes(catalog: Catalog, query: CatalogQuery, names: Iterable<string>): CatalogRows {
+  const nodes: NodeRow[] = [];
+  const services: ServiceRow[] = [];
+  const checks: CheckRow[] = [];
+  const read = nodeReader(catalog, query);
+  const addsNodes = needsNodes(query) || query.of === 'service' || query.of === 'instances';
+  for (const name of names) {
+    const node = catalog.node(name);
+    if (node === undefined) continue;
+    const part = read(node);
+    const countBefore = services.length + checks.length;
+    for (const row of part.services ?? []) services.push(row);
+    for (const row of part.checks ?? []) checks.push(row);
+    if (part.hasNode || (addsNodes && services.length + checks.length > countBefore)) nodes.push(node);
+  }
+  return { nodes, services, checks };
 }
 
 /** What the query reads: see `Indexes`. */
 export function topicsOf(catalog: Catalog, query: CatalogQuery): readonly string[] {
   const topics = topicsOfRows(catalog, query);
-  return query.withNodes ? [...topics, 'nodes'] : topics;
+  return needsNodes(query) ? [...topics, 'nodes'] : topics;
 }
 
 function topicsOfRows(catalog: Catalog, query: CatalogQuery): readonly string[] {
@@ -35,77 +77,92 @@ function topicsOfRows(catalog: Catalog, query: CatalogQuery): readonly string[] 
       return [topicOf(query.of, query.name)];
     case 'checksInState':
       return query.states.map(statusTopic);
+    case 'serviceNames':
+      return ['services'];
     default:
       return [query.of];
   }
 }
 
-function rowsOf(catalog: Catalog, query: CatalogQuery): Partial<CatalogRows> {
+function indexedNodes(catalog: Catalog, query: CatalogQuery): Candidates {
+  const { lookups } = catalog;
+  switch (query.of) {
+    case 'node':
+    case 'nodeChecks':
+      return new Set([findNode(catalog, query.node)?.name ?? query.node]);
+    case 'address':
+      return union([lookups.nodeAddress.nodes(query.address), lookups.serviceAddress.nodes(query.address)]);
+    case 'service':
+    case 'instances':
+      return lookups.serviceName.nodes(catalog.findServiceName(query.name));
+    case 'serviceChecks':
+      return lookups.serviceName.nodes(query.name);
+    case 'checksInState':
+      return union(query.states.map((status) => lookups.checkStatus.nodes(status)));
+    default:
+      return null;
+  }
+}
+
+/** What one node adds to a result. */
+interface NodePart {
+  /** Whether its own row is returned even without services and checks. */
+  readonly hasNode?: boolean;
+  readonly services?: readonly ServiceRow[];
+  readonly checks?: readonly CheckRow[];
+}
+
+function nodeReader(catalog: Catalog, query: CatalogQuery): (node: NodeRow) => NodePart {
   switch (query.of) {
     case 'all':
-      return {
-        nodes: catalog.nodes(),
-        services: flat(catalog, (name) => catalog.servicesOf(name)),
-        checks: flat(catalog, (name) => catalog.checksOf(name)),
-      };
+      return ({ name }) => ({
+        hasNode: true,
+        services: catalog.servicesOf(name),
+        checks: catalog.checksOf(name),
+      });
     case 'nodes':
-      return { nodes: shownNodes(catalog) };
+      return (node) => ({ hasNode: isShown(catalog, node) });
     case 'node': {
-      const node = shownNode(catalog, query.node);
-      return node === undefined ? {} : { nodes: [node], services: catalog.servicesOf(node.name) };
+      const wanted = shownNode(catalog, query.node);
+      return (node) => (node === wanted ? { hasNode: true, services: catalog.servicesOf(node.name) } : {});
     }
-    case 'address': {
-      const { address } = query;
-      const services = flat(catalog, (name) => catalog.servicesOf(name));
-      return {
-        nodes: shownNodes(catalog).filter((row) => row.address === address),
-        services: services.filter((row) => row.address === address),
+    case 'address':
+      return (node) => ({
+        hasNode: node.address === query.address && isShown(catalog, node),
+        services: catalog.servicesOf(node.name).filter(({ address }) => address === query.address),
+      });
+    case 'services':
+    case 'serviceNames':
+      return ({ name }) => ({ services: catalog.servicesOf(name) });
+    case 'service':
+    case 'instances': {
+      const wanted = catalog.findServiceName(query.name);
+      return ({ name }) => {
+        const services = catalog.servicesOf(name).filter((row) => row.name === wanted);
+        if (query.of === 'instances' || services.length === 0) return { services };
+        const ids = new Set(services.map(({ id }) => id));
+        const checks = catalog
+          .checksOf(name)
+          .filter(({ serviceId }) => serviceId === '' || ids.has(serviceId));
+        return { services, checks };
       };
     }
-    case 'services':
-      return { services: flat(catalog, (name) => catalog.servicesOf(name)) };
-    case 'service':
-      return healthOf(catalog, catalog.findServiceName(query.name));
-    case 'instances':
-      return { ...healthOf(catalog, catalog.findServiceName(query.name)), checks: [] };
     case 'checks':
-      return { checks: flat(catalog, (name) => catalog.checksOf(name)) };
-    case 'checksInState': {
-      const wanted = ({ status }: CheckRow) => query.states.includes(status);
-      return { checks: flat(catalog, (name) => catalog.checksOf(name).filter(wanted)) };
-    }
+      return ({ name }) => ({ checks: catalog.checksOf(name) });
+    case 'checksInState':
+      return ({ name }) => ({
+        checks: catalog.checksOf(name).filter(({ status }) => query.states.includes(status)),
+      });
     case 'nodeChecks': {
-      const node = shownNode(catalog, query.node);
-      return { checks: node === undefined ? [] : catalog.checksOf(node.name) };
+      const wanted = findNode(catalog, query.node);
+      return (node) => (node === wanted ? { checks: catalog.checksOf(node.name) } : {});
     }
     case 'serviceChecks': {
-      const own = (check: CheckRow) => check.serviceName === query.name;
-      return {
-        checks: catalog.nodesWithService(query.name).flatMap((name) => catalog.checksOf(name).filter(own)),
-      };
+      const hosts = catalog.lookups.serviceName.nodes(query.name);
+      const isOwn = ({ serviceName }: CheckRow) => serviceName === query.name;
+      return ({ name }) => (hosts.has(name) ? { checks: catalog.checksOf(name).filter(isOwn) } : {});
     }
   }
-}
-
-/** Result of health/service: the instances, their nodes, and the checks of both. */
-function healthOf(catalog: Catalog, serviceName: string): Partial<CatalogRows> {
-  const nodes: NodeRow[] = [];
-  const services: ServiceRow[] = [];
-  const checks: CheckRow[] = [];
-  for (const name of catalog.nodesWithService(serviceName)) {
-    nodes.push(catalog.node(name)!);
-    const own = catalog.servicesOf(name).filter((service) => service.name === serviceName);
-    services.push(...own);
-    const ids = new Set(own.map((service) => service.id));
-    checks.push(
-      ...catalog.checksOf(name).filter((check) => check.serviceId === '' || ids.has(check.serviceId)),
-    );
-  }
-  return { nodes, services, checks };
-}
-
-function shownNodes(catalog: Catalog): NodeRow[] {
-  return catalog.nodes().filter((row) => isShown(catalog, row));
 }
 
 function findNode(catalog: Catalog, nameOrId: string): NodeRow | undefined {
@@ -119,10 +176,4 @@ function shownNode(catalog: Catalog, nameOrId: string): NodeRow | undefined {
 
 function isShown(catalog: Catalog, row: NodeRow): boolean {
   return row.state !== 'left' || catalog.checksOf(row.name).length > 0;
-}
-
-function flat<Row>(catalog: Catalog, rowsOf: (name: string) => readonly Row[]): Row[] {
-  const rows: Row[] = [];
-  for (const name of catalog.names()) for (const row of rowsOf(name)) rows.push(row);
-  return rows;
 }

@@ -1,29 +1,51 @@
 /** Reads of the catalog, filtered by Consul's rules. */
 import type { Access } from '../../proto/acl/access.ts';
 import { canReadService } from '../../proto/acl/event-access.ts';
+import { applySelection } from '../../proto/filter/catalog-selection.ts';
 import type { CatalogQuery, CatalogRows } from '../../proto/rpc.ts';
 import type { ServiceRow } from '../../proto/schema/catalog.ts';
-import { selectRows, topicsOf } from '../catalog/query.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import { nodesOf, rowsOfNodes, selectRows, topicsOf } from '../catalog/query.ts';
 import type { Read } from './read.ts';
 
 export const catalogRead: Read<CatalogQuery, CatalogRows> = {
   table: 'catalog',
   topics: ({ catalog }, query) => topicsOf(catalog, query),
-  rows: ({ catalog }, query) => selectRows(catalog, query),
+  rows: ({ catalog }, query, access) => selectRows(catalog, query, access),
   filter: (access, query, found) => {
     const rows = readableRows(access, query, found);
     return { rows, isFiltered: count(rows) < count(found) };
   },
+  hidesRows: ({ catalog }, query, access) => query.select !== undefined && hidesRows(catalog, query, access),
+  select: applySelection,
   count,
 };
 
-function count({ nodes, services, checks }: CatalogRows): number {
-  return nodes.length + services.length + checks.length;
+function count({ nodes, services, checks, serviceNames = [] }: CatalogRows): number {
+  return nodes.length + services.length + checks.length + serviceNames.length;
+}
+
+function hidesRows(catalog: Catalog, query: CatalogQuery, access: Access): boolean {
+  const readsServices =
+    query.of === 'nodes' ||
+    ('name' in query &&
+      [query.name, catalog.findServiceName(query.name)].every((name) => access.allows('service:read', name)));
+  if (readsServices && access.allowsAll('node:read')) return false;
+  const names = nodesOf(catalog, query);
+  // One of the first nodes usually decides.
+  for (let from = 0; from < names.length; from = 2 * from + 1) {
+    const rows = rowsOfNodes(catalog, query, names.slice(from, 2 * from + 1));
+    if (count(readableRows(access, query, rows)) < count(rows)) return true;
+  }
+  return false;
 }
 
 function readableRows(access: Access, query: CatalogQuery, rows: CatalogRows): CatalogRows {
   const allowsNode = remember((node) => access.allows('node:read', node));
   const allowsService = remember((service) => access.allows('service:read', service));
+  if (rows.serviceNames !== undefined) {
+    return { ...rows, serviceNames: rows.serviceNames.filter(({ name }) => allowsService(name)) };
+  }
   // The nodes alone would show where the service runs.
   if ('name' in query && !allowsService(query.name)) return { nodes: [], services: [], checks: [] };
   const services = rows.services.filter(({ name }) => allowsService(name));

@@ -1,9 +1,10 @@
 /** `TABLE.query` and `TABLE.indexes` for any table. Both return only what the token of the call may read at that moment. */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { IndexChange, ReadAnswer, ReadOptions } from '../../proto/rpc.ts';
+import { runSliced } from '../../proto/slices/scheduler.ts';
 import { holdMs } from '../consensus/forward-to-leader.ts';
 import { onLeaderLost } from '../consensus/leader-loss.ts';
-import { type Read, resultOf } from '../reads/read.ts';
+import { type Read, resultOf, selectedRows } from '../reads/read.ts';
 import type { CallDefinition, MethodRequest, StreamDefinition } from './method.ts';
 import { untilStopped } from './methods/context.ts';
 
@@ -45,7 +46,7 @@ export function indexesMethod<Query, Rows>(
         });
         let isSmall = true;
         for await (const change of changes) {
-          const answer: ReadAnswer<Rows> | null = isSmall ? answerOf(read, query, request) : null;
+          const answer: ReadAnswer<Rows> | null = isSmall ? await answerOf(read, query, request) : null;
           isSmall = answer !== null && read.count(answer.rows) <= streamedRowsMax;
           yield answer !== null && isSmall ? { index: answer.index, answer } : change;
         }
@@ -57,17 +58,19 @@ export function indexesMethod<Query, Rows>(
   };
 }
 
-function answerOf<Query, Rows>(
+async function answerOf<Query, Rows>(
   read: Read<Query, Rows>,
   query: Query,
-  { consensus, caller }: MethodRequest,
-): ReadAnswer<Rows> {
+  { consensus, caller, context: { clock } }: MethodRequest,
+): Promise<ReadAnswer<Rows>> {
   const { fsm, raftNode } = consensus;
-  return {
+  const answer = {
     offset: fsm.state.events.last,
     logId: fsm.state.events.logId,
     knownLeader: raftNode.softState.leader !== null,
     lastContactMs: Math.round(raftNode.lastContactMs),
     ...resultOf(read, fsm.state, query, caller.access()),
   };
+  answer.rows = await runSliced(clock, selectedRows(read, query, answer.rows, clock));
+  return answer;
 }

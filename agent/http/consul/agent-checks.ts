@@ -1,5 +1,6 @@
 /** `/v1/agent/check…`: the checks of this host, and the TTL checks that API clients update. */
 import { ExpectedError } from '../../../proto/errors.ts';
+import { checkFields } from '../../../proto/filter/catalog-fields.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { runsPrograms } from '../../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
@@ -9,7 +10,7 @@ import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
 import type { ApiCheckRun } from './agent-checks-schemas.ts';
-import { applyFilter, checkFields } from './filter-fields.ts';
+import { applyFilter } from './filter-fields.ts';
 import { shapeLocalCheck, shapeRun } from './json-shapes.ts';
 import {
   requireCheckUpdate,

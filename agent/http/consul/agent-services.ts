@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { serviceFields } from '../../../proto/filter/catalog-fields.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
 import type { ServiceDefinition } from '../../../proto/schema/definitions.ts';
@@ -12,7 +13,7 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 import { parseEnable } from './agent.ts';
 import { persisted, rejectScripts } from './agent-checks.ts';
 import type { HashedService } from './agent-services-schemas.ts';
-import { applyFilter, serviceFields } from './filter-fields.ts';
+import { applyFilter } from './filter-fields.ts';
 import { shapeLocalService } from './json-shapes.ts';
 import { requireReplacedChecks, requireServiceWrite, withAliasToken } from './local-access.ts';
 import type { ApiLocalService } from './row-schemas.ts';

@@ -119,11 +119,11 @@ const cachedParams: ReadonlySet<string> = new Set([...readParams, ...selectionPa
 function showsPart(request: ApiRequest, query: CatalogQuery, { rights }: CatalogAnswer): boolean {
   if (selectionParams.some((name) => request.has(name))) return true;
   // Some clients take a new index of `catalog/services` as the sign that any instance has changed.
-  return query.of !== 'services' && rights !== allRows;
+  return query.of !== 'serviceNames' && rights !== allRows;
 }
 
-function isEmpty({ nodes, services, checks }: CatalogRows): boolean {
-  return nodes.length + services.length + checks.length === 0;
+function isEmpty({ nodes, services, checks, serviceNames = [] }: CatalogRows): boolean {
+  return nodes.length + services.length + checks.length + serviceNames.length === 0;
 }
 
 /** With other parameters, the response may depend on more than the rows of its query. */
@@ -188,17 +188,4 @@ export function readHeaders(metadata: ReadMetadata, mode: ReadMode, request: Api
     'X-Rollcall-Log': metadata.logId,
     ...(request.has('cached') ? { 'X-Cache': 'MISS' } : {}),
   };
-}
-
-/** Returns a test for the metadata of a node: every `node-meta=key:value` has to match. Null without `node-meta`. */
-export function nodeMetaFilter(
-  request: ApiRequest,
-): ((row: { readonly meta: Readonly<Record<string, string>> | null }) => boolean) | null {
-  const pairs = request.all('node-meta').map((pair) => {
-    const [key = ''] = pair.split(':', 1);
-    return [key, pair.slice(key.length + 1)] as const;
-  });
-  if (pairs.length === 0) return null;
-  return ({ meta }) =>
-    pairs.every(([key, value]) => meta !== null && Object.hasOwn(meta, key) && meta[key] === value);
 }

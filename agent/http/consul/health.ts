@@ -1,16 +1,19 @@
 /** `/v1/health/…`: checks, and services with their checks. */
+
+import { checkFields, healthServiceFields } from '../../../proto/filter/catalog-fields.ts';
 import type { CatalogQuery } from '../../../proto/rpc.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
-import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
+import { joinInstances, shapeServiceHealth } from '../../../proto/schema/consul-shapes.ts';
 import { consulStatus } from '../../../proto/schema/consul-status.ts';
+import { filterSliced, mapSliced } from '../../../proto/slices/lists.ts';
+import { runSliced } from '../../../proto/slices/scheduler.ts';
 import type { ApiRequest } from '../request.ts';
 import type { ApiResponse } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { nodeNameFilter, noProxies, selectInstances } from './catalog.ts';
+import { noProxies, selectionOf } from './catalog.ts';
 import { sortByDistance } from './coordinate.ts';
-import { applyFilter, checkFields, healthServiceFields } from './filter-fields.ts';
-import { shapeInstance, shapeNode } from './json-shapes.ts';
-import { checkSerializer } from './live-output.ts';
+import { applyFilter } from './filter-fields.ts';
+import { checkSerializer, filtersLiveOutput } from './live-output.ts';
 import type { ApiCheck, ServiceHealth } from './row-schemas.ts';
 
 const schemas = () => import('./health-schemas.ts');
@@ -57,14 +60,16 @@ function state(request: ApiRequest, context: RouteContext): Promise<ApiResponse<
 async function checks(
   request: ApiRequest,
   context: RouteContext,
-  query: CatalogQuery,
+  query: Exclude<CatalogQuery, { of: 'all' | 'address' }>,
   isWanted: (row: CheckRow) => boolean = () => true,
 ): Promise<ApiResponse<readonly ApiCheck[]>> {
-  const withNodes = request.has('node-meta');
-  return context.catalog.respond(request, { ...query, withNodes }, async ({ checks, nodes }) => {
-    const wanted = checks.filter(isWanted).filter(nodeNameFilter(request, nodes));
-    const shaped = wanted.map(await checkSerializer(request, wanted, context));
-    const selected = await applyFilter(request, context.clock, shaped, checkFields);
+  const isLive = filtersLiveOutput(request);
+  const selection = selectionOf(request, context, isLive ? ['node-meta'] : ['node-meta', 'filter']);
+  return context.catalog.respond(request, { ...query, ...selection }, async ({ checks }) => {
+    const wanted = await runSliced(context.clock, filterSliced(checks, isWanted));
+    const serialize = await checkSerializer(request, wanted, context);
+    const shaped = await runSliced(context.clock, mapSliced(wanted, serialize));
+    const selected = isLive ? await applyFilter(request, context.clock, shaped, checkFields) : shaped;
     return sortByDistance(request, context, selected, ({ Node }) => Node);
   });
 }
@@ -75,31 +80,16 @@ async function service(
   context: RouteContext,
 ): Promise<ApiResponse<readonly ServiceHealth[]>> {
   const name = request.required('Missing service name');
-  const isPassingOnly =
-    request.has('passing') && (request.boolean('passing', () => 'Invalid value for ?passing') ?? true);
-  return context.catalog.respond(request, { of: 'service', name }, async (rows) => {
+  const isLive = filtersLiveOutput(request);
+  const params = ['node-meta', 'tag', 'passing'] as const;
+  const selection = selectionOf(request, context, isLive ? params : [...params, 'filter']);
+  return context.catalog.respond(request, { of: 'service', name, ...selection }, async (rows) => {
     const serialize = await checkSerializer(request, rows.checks, context);
-    const checksByNode = new Map<string, CheckRow[]>();
-    // As in Consul, the checks of the node come before those of the instance.
-    for (const row of rows.checks.toSorted(
-      (a, b) => Number(a.serviceId !== '') - Number(b.serviceId !== ''),
-    )) {
-      const others = checksByNode.get(row.node);
-      if (others === undefined) checksByNode.set(row.node, [row]);
-      else others.push(row);
-    }
-    const shaped = selectInstances(request, rows.services, rows.nodes).map(({ service, node }) => ({
-      Node: shapeNode(node),
-      Service: shapeInstance(service),
-      Checks: (checksByNode.get(node.name) ?? [])
-        .filter(({ serviceId }) => serviceId === '' || serviceId === service.id)
-        // Many clients compute the health of an instance from these. `RollcallStatus` keeps the real status.
-        .map((row) => (affectsDiscovery(row) ? serialize(row) : { ...serialize(row), Status: 'passing' })),
-    }));
-    const wanted = isPassingOnly
-      ? shaped.filter(({ Checks }) => Checks.every(({ Status }) => Status === 'passing'))
-      : shaped;
-    const selected = await applyFilter(request, context.clock, wanted, healthServiceFields);
+    const shaped = await runSliced(
+      context.clock,
+      mapSliced(joinInstances(rows), (instance) => shapeServiceHealth(instance, serialize)),
+    );
+    const selected = isLive ? await applyFilter(request, context.clock, shaped, healthServiceFields) : shaped;
     return sortByDistance(request, context, selected, ({ Node }) => Node.Node);
   });
 }

@@ -1,64 +1,13 @@
-/**
- * Rows in the JSON form of Consul. The differences between null, `{}` and `[]` are intended: clients in typed languages depend on them.
- *
- * Consul has three check statuses. For its clients, a `stale` check and maintenance are `critical`, and a `pending` check has the status
- * that the configuration says (`pending_status`). The additional key `RollcallStatus` has the real status.
- */
-import type { CheckRow, NodeRow, OwnService, ServiceRow } from '../../../proto/schema/catalog.ts';
-import { consulServiceName } from '../../../proto/schema/constants.ts';
+/** The agent's own checks and services, and members, in the JSON form of Consul. `proto/schema/consul-shapes.ts` has the rows of the catalog. */
+import type { OwnService } from '../../../proto/schema/catalog.ts';
+import { rollcallStatus, shapeWeights, withTaggedAddresses } from '../../../proto/schema/consul-shapes.ts';
 import { consulStatus, type PendingStatus } from '../../../proto/schema/consul-status.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
-import { consulVersion } from '../../../proto/version.ts';
 import type { Member } from '../../gossip/membership.ts';
 import type { CheckRun, LocalCheck } from '../../local/types.ts';
 import type { ApiCheckRun } from './agent-checks-schemas.ts';
-import type {
-  ApiCheck,
-  ApiInstance,
-  ApiLocalCheck,
-  ApiLocalService,
-  ApiMember,
-  ApiNode,
-  CatalogService,
-} from './row-schemas.ts';
-
-function rollcallStatus({ type, status }: { readonly type: string; readonly status: string }): string {
-  return type === 'maintenance' ? 'maintenance' : status;
-}
-
-export function shapeNode(row: NodeRow): ApiNode {
-  return {
-    ID: row.id,
-    Node: row.name,
-    Address: row.address,
-    Datacenter: row.datacenter,
-    TaggedAddresses: row.taggedAddresses,
-    Meta: row.meta,
-    CreateIndex: row.createIndex,
-    ModifyIndex: row.modifyIndex,
-  };
-}
-
-export function shapeCheck(row: CheckRow, pending: PendingStatus): ApiCheck {
-  return {
-    Node: row.node,
-    CheckID: row.id,
-    Name: row.name,
-    Status: consulStatus(row, pending),
-    Notes: row.notes,
-    Output: row.output,
-    ServiceID: row.serviceId,
-    ServiceName: row.serviceName,
-    ServiceTags: row.serviceTags,
-    Type: row.type,
-    Definition: row.definition,
-    CreateIndex: row.createIndex,
-    ModifyIndex: row.modifyIndex,
-    RollcallStatus: rollcallStatus(row),
-    LastChange: row.lastChange,
-  };
-}
+import type { ApiLocalCheck, ApiLocalService, ApiMember } from './row-schemas.ts';
 
 /** The agent's own checks have an interval and a timeout, but no indexes. */
 export function shapeLocalCheck(check: LocalCheck, node: string, pending: PendingStatus): ApiLocalCheck {
@@ -126,67 +75,6 @@ export function shapeLocalService(service: OwnService, datacenter: string): ApiL
   };
 }
 
-/** The metadata of the service `consul`, which represents a server, as Consul's servers have it. */
-const serverMeta = {
-  non_voter: 'false',
-  raft_version: '3',
-  serf_protocol_current: '2',
-  serf_protocol_max: '5',
-  serf_protocol_min: '1',
-  version: consulVersion,
-};
-
-function metaOf({ id, meta }: ServiceRow): Readonly<Record<string, string>> {
-  return id === consulServiceName ? { ...serverMeta, ...meta } : meta;
-}
-
-/** For `/v1/catalog/node` and `/v1/health/service`: an empty `Meta` is null. */
-export function shapeInstance(service: ServiceRow): ApiInstance {
-  const meta = metaOf(service);
-  return {
-    ...(service.kind === '' ? {} : { Kind: service.kind }),
-    ID: service.id,
-    Service: service.name,
-    Tags: service.tags,
-    Address: service.address,
-    ...withTaggedAddresses('TaggedAddresses', service),
-    Meta: Object.keys(meta).length === 0 ? null : meta,
-    Port: service.port,
-    Weights: shapeWeights(service),
-    EnableTagOverride: service.enableTagOverride,
-    Proxy: { MeshGateway: {}, Expose: {} },
-    Connect: {},
-    CreateIndex: service.createIndex,
-    ModifyIndex: service.modifyIndex,
-  };
-}
-
-/** For `/v1/catalog/service`: one object with the fields of the node and of the service. */
-export function shapeCatalogService(service: ServiceRow, node: NodeRow): CatalogService {
-  return {
-    ID: node.id,
-    Node: node.name,
-    Address: node.address,
-    Datacenter: node.datacenter,
-    TaggedAddresses: node.taggedAddresses,
-    NodeMeta: node.meta,
-    ServiceKind: service.kind,
-    ServiceID: service.id,
-    ServiceName: service.name,
-    ServiceTags: service.tags,
-    ServiceAddress: service.address,
-    ...withTaggedAddresses('ServiceTaggedAddresses', service),
-    ServiceWeights: shapeWeights(service),
-    ServiceMeta: metaOf(service),
-    ServicePort: service.port,
-    ServiceEnableTagOverride: service.enableTagOverride,
-    ServiceProxy: { MeshGateway: {}, Expose: {} },
-    ServiceConnect: {},
-    CreateIndex: service.createIndex,
-    ModifyIndex: service.modifyIndex,
-  };
-}
-
 /** Serf's numbers. Serf has no state for suspects: they count as alive. */
 const memberStatus = { alive: 1, suspect: 1, leaving: 2, left: 3, failed: 4 } as const;
 
@@ -223,15 +111,4 @@ function consulTags({ tags }: Member): Readonly<Record<string, string>> {
   if (port === undefined) return tags;
   const server = { role: 'consul', port, raft_vsn: '3', ft_fs: '1' };
   return { ...tags, ...server, ...(expect === '0' ? {} : { expect }) };
-}
-
-function shapeWeights({ weights }: OwnService) {
-  return { Passing: weights.passing, Warning: weights.warning };
-}
-
-function withTaggedAddresses(key: string, { taggedAddresses }: OwnService) {
-  const entries = Object.entries(taggedAddresses);
-  if (entries.length === 0) return {};
-  const shaped = entries.map(([tag, { address, port }]) => [tag, { Address: address, Port: port }]);
-  return { [key]: Object.fromEntries(shaped) };
 }

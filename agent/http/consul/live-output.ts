@@ -5,9 +5,9 @@
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { shapeCheck } from '../../../proto/schema/consul-shapes.ts';
 import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
-import { shapeCheck } from './json-shapes.ts';
 
 /** Agents that are asked for one response; further checks keep the output from the catalog. */
 const agentsMax = 256;
@@ -17,6 +17,11 @@ const timeoutMs = 3_000;
 
 type Outputs = RpcCalls['agent.output']['answer']['outputs'];
 type CheckJson = ReturnType<typeof shapeCheck> & { OutputLive?: boolean; OutputTime?: string };
+
+/** Whether `filter` may refer to the newest outputs. The servers do not have them, so this agent has to apply it. */
+export function filtersLiveOutput(request: ApiRequest): boolean {
+  return request.get('output') === 'live' && request.get('filter').includes('Output');
+}
 
 /** Returns the function that converts the checks of a response to JSON. Rejects with BAD_REQUEST for another value of `output`. */
 export async function checkSerializer(

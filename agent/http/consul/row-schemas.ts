@@ -1,4 +1,4 @@
-/** Schemas of the nodes, services, checks and members that `json-shapes.ts` makes for several route files. */
+/** Schemas of the nodes, services, checks and members that several route files return. */
 import { z } from 'zod';
 import { count, text, texts } from '../openapi/fields.ts';
 import type { JsonOf } from '../openapi/operation.ts';

@@ -1,6 +1,7 @@
 /** `/v1/events…`: the event log, and a snapshot of the catalog to start from. */
+
+import { shapeCatalogService, shapeCheck, shapeNode } from '../../../proto/schema/consul-shapes.ts';
 import { readHeaders, readOptions } from '../consul/blocking-query.ts';
-import { shapeCatalogService, shapeCheck, shapeNode } from '../consul/json-shapes.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';

@@ -5,7 +5,7 @@ import { checkStatuses } from '../../../proto/schema/constants.ts';
 import type { NodeState } from '../../../proto/schema/status.ts';
 import type { HttpContext } from '../context.ts';
 import { isExpectedProblem } from '../notify/problems.ts';
-import { countByState, counter, gauge, type Metric } from './metric.ts';
+import { countByState, counter, gauge, type Metric, sumByState } from './metric.ts';
 
 const nodeStates: readonly NodeState[] = ['alive', 'failed', 'left'];
 /** More problems than this are only counted. */
@@ -57,34 +57,18 @@ async function serverMetrics(rpc: Rpc): Promise<Metric[]> {
 }
 
 async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
-  const { rows } = await rpc.call('catalog.query', { query: { of: 'all' }, mode: 'stale', maxStaleMs: null });
-  const { nodes, checks } = rows;
+  const { nodes, checks } = await rpc.call('catalog.metrics', {});
   return [
-    gauge(
-      'rollcall_node_up',
-      'Whether a node is alive. Nodes that have left have no value.',
-      nodes
-        .filter(({ state }) => state !== 'left')
-        .map(({ name, state }) => ({ labels: { node: name }, value: state === 'alive' ? 1 : 0 })),
-    ),
+    gauge('rollcall_node_up', 'Whether a node is alive. Nodes that have left have no value.', [
+      ...nodes.alive.map((node) => ({ labels: { node }, value: 1 })),
+      ...nodes.failed.map((node) => ({ labels: { node }, value: 0 })),
+    ]),
     gauge(
       'rollcall_nodes',
       'Nodes of the catalog by state.',
-      countByState(
-        'state',
-        nodeStates,
-        nodes.map(({ state }) => state),
-      ),
+      nodeStates.map((state) => ({ labels: { state }, value: nodes[state].length })),
     ),
-    gauge(
-      'rollcall_checks',
-      'Checks of the catalog by status.',
-      countByState(
-        'status',
-        checkStatuses,
-        checks.map(({ status }) => status),
-      ),
-    ),
+    gauge('rollcall_checks', 'Checks of the catalog by status.', sumByState('status', checkStatuses, checks)),
   ];
 }
 

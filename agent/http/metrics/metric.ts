@@ -41,10 +41,23 @@ export function stateSet(
 
 /** How many of the `found` are in each state. A state that is not in `keys` counts as `other`. */
 export function countByState(label: string, keys: readonly string[], found: Iterable<string>): MetricValue[] {
+  return sumByState(
+    label,
+    keys,
+    Array.from(found, (state) => [state, 1]),
+  );
+}
+
+/** As `countByState`, for states that are already counted. */
+export function sumByState(
+  label: string,
+  keys: readonly string[],
+  found: ReadonlyArray<readonly [state: string, count: number]>,
+): MetricValue[] {
   const counts = new Map(keys.map((key) => [key, 0]));
-  for (const state of found) {
+  for (const [state, count] of found) {
     const key = keys.includes(state) ? state : 'other';
-    counts.set(key, (counts.get(key) ?? 0) + 1);
+    counts.set(key, (counts.get(key) ?? 0) + count);
   }
   return [...counts].map(([key, value]) => ({ labels: { [label]: key }, value }));
 }

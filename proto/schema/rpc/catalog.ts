@@ -5,11 +5,31 @@ import { catalogCommand } from '../command.ts';
 import { type ReadAnswer, readWire } from './read.ts';
 import { call } from './wire.ts';
 
-const anyQuery = z.object({ withNodes: z.boolean().optional() });
+const catalogSelection = z.object({
+  /** An expression with the fields of the HTTP response. `parseFilter` has a lower limit. */
+  filter: z.string().max(65_536).optional(),
+  /** Instances with all of these tags, ignoring case. */
+  tags: z.array(z.string()).max(256).readonly().optional(),
+  /** Rows of the nodes with all of these keys and values. */
+  nodeMeta: z
+    .array(z.tuple([z.string(), z.string()]).readonly())
+    .max(256)
+    .readonly()
+    .optional(),
+  /** Instances of which all checks are passing. */
+  passing: z.boolean().optional(),
+  /** `pending_status` of the agent that asks. */
+  pending: z.enum(['passing', 'warning', 'critical']),
+});
+export type CatalogSelection = z.infer<typeof catalogSelection>;
+
+const anyQuery = z.object({ select: catalogSelection.optional() });
+const withoutSelection = z.object({ select: z.undefined().optional() });
 const catalogQuery = z.union([
-  anyQuery.extend({ of: z.enum(['all', 'nodes', 'services', 'checks']) }),
+  withoutSelection.extend({ of: z.literal('all') }),
+  anyQuery.extend({ of: z.enum(['nodes', 'services', 'serviceNames', 'checks']) }),
   anyQuery.extend({ of: z.enum(['node', 'nodeChecks']), node: z.string() }),
-  anyQuery.extend({ of: z.literal('address'), address: z.string() }),
+  withoutSelection.extend({ of: z.literal('address'), address: z.string() }),
   anyQuery.extend({ of: z.enum(['service', 'instances', 'serviceChecks']), name: z.string() }),
   anyQuery.extend({ of: z.literal('checksInState'), states: z.array(z.string()).max(10).readonly() }),
 ]);
@@ -17,15 +37,23 @@ const catalogQuery = z.union([
  * Queries of the catalog. Services are selected by name, not by id; names of nodes and services ignore case if no
  * row has the exact name. `service` returns the instances of a service, their nodes and their checks; `instances` omits
  * the checks. `address` returns the nodes and services with this IP address, for PTR records. `all` returns the complete tables,
- * including nodes that have left. `withNodes` adds all nodes, for filters of services or checks by the fields of their node.
+ * including nodes that have left. `select` keeps only the matching rows (`applySelection`).
  */
 export type CatalogQuery = Readonly<z.infer<typeof catalogQuery>>;
+
+export interface ServiceName {
+  readonly name: string;
+  /** Of all its instances, in their order, each once. */
+  readonly tags: readonly string[];
+}
 
 /** Selected rows. Tables that the query does not use are empty. */
 export interface CatalogRows {
   readonly nodes: readonly NodeRow[];
   readonly services: readonly ServiceRow[];
   readonly checks: readonly CheckRow[];
+  /** Only for `serviceNames`; sorted. */
+  readonly serviceNames?: readonly ServiceName[];
 }
 
 export type CatalogAnswer = ReadAnswer<CatalogRows>;
@@ -46,6 +74,11 @@ const writeParams = z.compile(
 export const catalogRpc = {
   'catalog.query': read.query,
   'catalog.indexes': read.indexes,
+  /** For `/metrics`, from the server that is asked: the names of the nodes by state, and the number of checks with each status. */
+  'catalog.metrics': call(z.object({})).returns<{
+    nodes: Record<NodeRow['state'], readonly string[]>;
+    checks: ReadonlyArray<readonly [status: string, count: number]>;
+  }>(),
   /**
    * Writes for external nodes (`catalog.register`, `catalog.deregister`) and operator commands (`node.left`,
    * `node.reap`).

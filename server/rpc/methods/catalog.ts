@@ -1,4 +1,5 @@
 import { catalogRpc } from '../../../proto/schema/rpc/catalog.ts';
+import { metricsOf } from '../../catalog/metrics.ts';
 import { refuseReservedWrite } from '../../catalog/reserved-writes.ts';
 import { catalogRead } from '../../reads/catalog.ts';
 import { defineMethods } from '../method.ts';
@@ -11,6 +12,12 @@ const writeBytesMax = 512 * 1024;
 export const catalogMethods = defineMethods(catalogRpc, {
   'catalog.query': queryMethod(catalogRead),
   'catalog.indexes': indexesMethod(catalogRead),
+  'catalog.metrics': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (_, { consensus }) => metricsOf(consensus.fsm.state.catalog),
+  },
   'catalog.write': {
     access: requireWrite,
     runsOn: 'leader',

@@ -3,6 +3,7 @@
 import { fullAccess } from '../../../proto/acl/access.ts';
 import { encode } from '../../../proto/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { applySelection } from '../../../proto/filter/catalog-selection.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import type {
   CatalogQuery,
@@ -16,6 +17,8 @@ import type {
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import { runAtOnce } from '../../../proto/slices/scheduler.ts';
+import { metricsOf } from '../../../server/catalog/metrics.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
 import { Fsm } from '../../../server/fsm/fsm.ts';
 import { gapAt } from '../../../server/fsm/offset-gaps.ts';
@@ -165,8 +168,11 @@ export class FakeServer implements Rpc {
         const calls = params as RpcCalls['catalog.query']['params'];
         this.queries.push(calls);
         const result = resultOf(catalogRead, this.#fsm.state, calls.query, this.access);
-        return { ...this.#standing(result.index), ...result };
+        const rows = runAtOnce(applySelection(calls.query, result.rows));
+        return { ...this.#standing(result.index), ...result, rows };
       }
+      case 'catalog.metrics':
+        return metricsOf(this.#fsm.state.catalog);
       case 'catalog.write': {
         const write = params as RpcCalls['catalog.write']['params'];
         this.writes.push(write);

@@ -33,7 +33,7 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
     status: { firstOffset: 1, lastOffset: 1 },
     'cursor.list': { cursors: [{}] },
     'server.health': { servers: [{}], failureTolerance: 0 },
-    'catalog.query': { rows: { nodes: [{}], services: [], checks: [check] } },
+    'catalog.metrics': { nodes: { alive: ['web-1'], failed: [], left: [] }, checks: [] },
     'problems.list': { problems: [{}], nodes: { expected: 1 } },
     'notify.status': { configured: true, lag: 0, receivers: [{}] },
   };

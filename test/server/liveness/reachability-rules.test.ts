@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { shapeCheck } from '../../../agent/http/consul/json-shapes.ts';
 import { aliasResult } from '../../../checks/types/alias.ts';
 import { builtInChecks, builtInRow } from '../../../proto/schema/built-in-checks.ts';
+import { shapeCheck } from '../../../proto/schema/consul-shapes.ts';
 import { hostsToWarn, warningText } from '../../../server/liveness/reachability-rules.ts';
 
 test('a host that reports all others as unreachable gets the only warning', () => {

@@ -11,7 +11,7 @@ const queries: readonly CatalogQuery[] = [
   ...(['node', 'nodeChecks'] as const).map((of) => ({ of, node: 'db-1' })),
   ...(['service', 'instances', 'serviceChecks'] as const).map((of) => ({ of, name: 'payroll' })),
   { of: 'address', address: '192.0.2.2' },
-  { of: 'checksInState', states: ['critical'], withNodes: true },
+  { of: 'checksInState', states: ['critical'], select: { nodeMeta: [], pending: 'critical' } },
 ];
 const fromStart = { after: 0, logId: '', filter: everyEvent };
 

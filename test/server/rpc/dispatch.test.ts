@@ -79,6 +79,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'bootstrap.status': [servers, {}],
   'bootstrap.take': [servers, clusterIdentity],
   'catalog.indexes': [validTokens, { query: { of: 'nodes' }, after: 0 }],
+  'catalog.metrics': [servers, {}],
   'catalog.query': [validTokens, { query: { of: 'nodes' }, mode: 'default', maxStaleMs: null }],
   'catalog.write': [ownNode, { body: deregister, idempotencyKey: null }],
   'cursor.acknowledge': [managers, { name: 'pager', offset: 0 }],

@@ -1,11 +1,7 @@
 import { expect, test } from 'vitest';
-import {
-  shapeCatalogService,
-  shapeInstance,
-  shapeLocalService,
-  shapeMember,
-} from '../../../../agent/http/consul/json-shapes.ts';
+import { shapeLocalService, shapeMember } from '../../../../agent/http/consul/json-shapes.ts';
 import type { NodeRow, ServiceRow } from '../../../../proto/schema/catalog.ts';
+import { shapeCatalogService, shapeInstance } from '../../../../proto/schema/consul-shapes.ts';
 import { consulStatus } from '../../../../proto/schema/consul-status.ts';
 import { member } from '../harness.ts';
 

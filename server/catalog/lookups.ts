@@ -1,0 +1,50 @@
+/** The secondary indexes of the catalog. They follow from its rows, so snapshots do not contain them. */
+import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
+import { ValueIndex } from './value-index.ts';
+
+/** In each update, `before` is undefined for a new row, and `after` for a removed one. */
+export class Lookups {
+  /** In lower case. */
+  readonly nodeName = new ValueIndex();
+  readonly nodeState = new ValueIndex();
+  readonly nodeAddress = new ValueIndex();
+  /** By `metaPair`. */
+  readonly nodeMeta = new ValueIndex();
+  readonly serviceName = new ValueIndex();
+  readonly serviceAddress = new ValueIndex();
+  /** In lower case. */
+  readonly serviceTag = new ValueIndex();
+  readonly checkStatus = new ValueIndex();
+  /** The name of the check's service, or ''. */
+  readonly checkService = new ValueIndex();
+
+  updateNode(name: string, before: NodeRow | undefined, after: NodeRow | undefined): void {
+    this.nodeName.replace(name, before?.name.toLowerCase(), after?.name.toLowerCase());
+    this.nodeState.replace(name, before?.state, after?.state);
+    this.nodeAddress.replace(name, before?.address, after?.address);
+    if (before?.meta !== after?.meta) this.nodeMeta.replaceAll(name, metaPairs(before), metaPairs(after));
+  }
+
+  updateService(node: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {
+    this.serviceName.replace(node, before?.name, after?.name);
+    this.serviceAddress.replace(node, before?.address, after?.address);
+    this.serviceTag.replaceAll(node, lowerCaseTags(before), lowerCaseTags(after));
+  }
+
+  updateCheck(node: string, before: CheckRow | undefined, after: CheckRow | undefined): void {
+    this.checkStatus.replace(node, before?.status, after?.status);
+    this.checkService.replace(node, before?.serviceName, after?.serviceName);
+  }
+}
+
+export function metaPair(key: string, value: string): string {
+  return `${key}:${value}`;
+}
+
+function metaPairs(row: NodeRow | undefined): string[] {
+  return Object.entries(row?.meta ?? {}).map(([key, value]) => metaPair(key, value));
+}
+
+function lowerCaseTags(row: ServiceRow | undefined): string[] {
+  return row?.tags.map((tag) => tag.toLowerCase()) ?? [];
+}
