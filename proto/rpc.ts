@@ -35,7 +35,9 @@ export type RpcMessages = { [M in MessageMethod]: Sent<ParamsOf<M>> };
 export type RpcStreams = { [M in StreamMethod]: { params: Sent<ParamsOf<M>>; item: ResultOf<M> } };
 
 export interface CallOptions {
-  /** Default 10,000. */
+  /** Only for a handler that returns the answer to another connection unread: a large one stays encoded (`LargeAnswer`). Default: false. */
+  readonly relay?: boolean;
+  /** Until the answer begins. Default 10,000. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   /** Secret of the token with whose rights a server runs the call. Default: that of the agent. */

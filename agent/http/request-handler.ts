@@ -61,13 +61,18 @@ export class RequestHandler {
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     this.#active.add(response);
     const target = parseTarget(request.url ?? '');
+    const send = (result: ApiResponse<unknown>) =>
+      sendResponse(request, response, result, this.#headers, target.query.has('pretty'), this.#context.clock);
     try {
       const result = await this.#run(target, request, response).catch((error: unknown) => {
-        if (isExpected(error)) return text(error.status, error.message);
+        if (isExpected(error)) return errorResponse(error);
         this.#context.onBug(error, target.rawPath);
         return text(500, 'internal error');
       });
-      await sendResponse(request, response, result, this.#headers, target.query.has('pretty'));
+      await send(result).catch((error: unknown) => {
+        if (!isExpected(error) || response.headersSent) throw error;
+        return send(errorResponse(error));
+      });
     } catch (error) {
       response.destroy();
       this.#context.onBug(error, target.rawPath);
@@ -123,4 +128,8 @@ export class RequestHandler {
     authorize(needed, request, context);
     return handler(request, forClient(context, request));
   }
+}
+
+function errorResponse({ code, status, message }: ExpectedError): ApiResponse {
+  return text(status, message, code === 'TOO_MANY_READS' ? { 'Retry-After': '1' } : {});
 }

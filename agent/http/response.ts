@@ -1,40 +1,20 @@
 /** What a route returns, and how it is sent. */
-import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
+import type { Clock } from '../../proto/host.ts';
+import { smallBytesMax } from '../../proto/slices/pieces.ts';
+import { runStep } from '../../proto/slices/scheduler.ts';
+import { encodeJson } from './json/encode-json.ts';
+import { compress, gzipBytesMin, JsonBody } from './json/json-body.ts';
 
 export type Headers = Readonly<Record<string, string>>;
-
-/** JSON for several responses, which is encoded and compressed once. */
-export class EncodedJson {
-  readonly bytes: Buffer;
-  #gzipped: Promise<Buffer> | undefined;
-  #digest: string | undefined;
-
-  constructor(value: unknown) {
-    this.bytes = Buffer.from(JSON.stringify(value));
-  }
-
-  /** Equal for equal bodies. */
-  digest(): string {
-    this.#digest ??= createHash('sha256').update(this.bytes).digest('base64');
-    return this.#digest;
-  }
-
-  gzipped(): Promise<Buffer> {
-    this.#gzipped ??= compress(this.bytes);
-    return this.#gzipped;
-  }
-}
 
 /** One of `json`, `text` and `write` is the body; a response without any of them is empty. `Body` is the type of the JSON. */
 export interface ApiResponse<Body = never> {
   readonly status: number;
   readonly headers: Headers;
-  /** Sent as JSON, unless it is an `EncodedJson`. */
-  readonly json?: Body | EncodedJson;
+  /** Sent as JSON, unless it is a `JsonBody`. */
+  readonly json?: Body | JsonBody;
   readonly text?: string;
   /** Writes a body of unknown length, until it is complete or the client disconnects. */
   readonly write?: (response: ServerResponse) => Promise<void>;
@@ -43,7 +23,7 @@ export interface ApiResponse<Body = never> {
 }
 
 export function json<Body = never>(
-  value: Body | EncodedJson,
+  value: Body | JsonBody,
   headers: Headers = {},
   status = 200,
 ): ApiResponse<Body> {
@@ -64,17 +44,14 @@ export function stream(headers: Headers, write: (response: ServerResponse) => Pr
   return { status: 200, headers, write };
 }
 
-/** Smaller bodies cost more to compress than to send. */
-const gzipBytesMin = 1_024;
-const compress = promisify(gzip);
-
-/** `pretty`: JSON is indented by four spaces and ends in a newline, as in Consul. */
+/** See `encodeJson` for `pretty`. Can reject with TOO_MANY_READS before it has sent anything. */
 export async function sendResponse(
   request: IncomingMessage,
   response: ServerResponse,
   { status, headers: ownHeaders, json, text = '', write, onSent }: ApiResponse<unknown>,
   commonHeaders: Headers,
   pretty: boolean,
+  clock: Clock,
 ): Promise<void> {
   // In Node.js 20, adding keys to an object that begins with a spread is slow.
   const headers: Record<string, string> = {};
@@ -85,15 +62,18 @@ export async function sendResponse(
     await write(response);
     return;
   }
-  const encoded = json instanceof EncodedJson ? json : null;
-  let body: string | Buffer = encoded?.bytes ?? text;
-  if (json !== undefined) headers['Content-Type'] = 'application/json';
-  if (json !== undefined && encoded === null) {
-    body = pretty ? `${JSON.stringify(json, null, 4)}\n` : JSON.stringify(json);
+  const acceptsGzip = String(request.headers['accept-encoding']).includes('gzip');
+  if (json !== undefined) {
+    headers['Content-Type'] = 'application/json';
+    const encoded = json instanceof JsonBody ? json : await encodeJson(clock, json, pretty);
+    const send = () => encoded.send(response, status, headers, acceptsGzip);
+    // One change can wake thousands of blocking queries.
+    return encoded.size > smallBytesMax ? runStep(clock, send) : send();
   }
+  let body: string | Buffer = text;
   let length = Buffer.byteLength(body);
-  if (length >= gzipBytesMin && String(request.headers['accept-encoding']).includes('gzip')) {
-    body = await (encoded?.gzipped() ?? compress(body));
+  if (length >= gzipBytesMin && acceptsGzip) {
+    body = await compress(body);
     length = body.length;
     headers['Content-Encoding'] = 'gzip';
   }

@@ -6,6 +6,7 @@ import { setMaxListeners } from 'node:events';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Endpoint, Random, Timer } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
+import { isInterruptedRelay } from '../../proto/rpc/large-answer.ts';
 import type {
   CallMethod,
   CallOptions,
@@ -181,7 +182,7 @@ export class ServerPool implements Rpc {
     } catch (error) {
       if (!(await this.#canRetry(error, connection)) || !isRepeatable(method, params)) throw error;
       const next = await this.#acquire();
-      if (next === connection) throw error;
+      if (next === connection && !isInterruptedRelay(error)) throw error;
       return next.call(method, params, options);
     } finally {
       if (isWatched) {

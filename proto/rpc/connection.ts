@@ -8,6 +8,8 @@
  *     credit       ─▶                more items may be sent
  *     cancel       ─▶                the caller does not need the rest
  *
+ * A large item is sent as `piece` frames. A large answer is `large`, pieces while there is credit, then end or failure.
+ *
  * Both sides can also send `ping`, which the other side answers with `pong`, `cluster` with a new cluster id, and `closing`, after which
  * the connection accepts no new calls.
  *
@@ -30,7 +32,7 @@ import type {
 import type { ByteStream } from './byte-stream.ts';
 import { Dispatcher, type Handlers } from './dispatcher.ts';
 import { decodeError } from './error-codec.ts';
-import { ReceiveWindow, windowBytes } from './flow-control.ts';
+import { answerWindowBytes, ReceiveWindow, windowBytes } from './flow-control.ts';
 import { encodeFrame, type Frame, type FrameKind, type FrameReader, frameBytesMax } from './frames.ts';
 import {
   checkRole,
@@ -42,6 +44,7 @@ import {
 } from './handshake/handshake.ts';
 import { decodeObject, HandshakeError, toHandshakeError } from './handshake/handshake-error.ts';
 import { Keepalive } from './keepalive.ts';
+import { EncodedPiece, joinPieces, LargeAnswer } from './large-answer.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
@@ -77,6 +80,8 @@ export class RpcConnection implements Rpc {
   readonly #calls: PendingCalls;
   readonly #keepalive: Keepalive;
   readonly #streams = new Map<number, ReceiveWindow>();
+  /** Ids in `#streams` that belong to calls. */
+  readonly #largeAnswers = new Set<number>();
   #peer: RpcPeer;
   #resolveClosed: (reason: HandshakeError | ExpectedError | undefined) => void = () => {};
   #open = true;
@@ -184,7 +189,13 @@ export class RpcConnection implements Rpc {
       for (;;) {
         const item = await window.take();
         if (item === undefined || options?.signal?.aborted) return;
-        yield item.value as RpcStreams[M]['item'];
+        const value =
+          item.value instanceof EncodedPiece
+            ? await joinPieces(this.#host.clock, item.value, window, this.#valueBytesMax)
+            : item.value;
+        if (options?.signal?.aborted) return;
+        if (value === undefined) throw new ExpectedError('PROTOCOL', 'a large item is incomplete');
+        yield value as RpcStreams[M]['item'];
       }
     } finally {
       options?.signal?.removeEventListener('abort', onAbort);
@@ -270,6 +281,14 @@ export class RpcConnection implements Rpc {
       case 'item':
         this.#streams.get(id)?.push(decode(body), body.length);
         return;
+      case 'large':
+        this.#receiveLargeAnswer(id);
+        return;
+      case 'piece':
+        // It would use no credit.
+        if (body.length === 0) throw new HandshakeError('invalid', 'PROTOCOL', 'empty piece frame');
+        this.#streams.get(id)?.push(new EncodedPiece(body), body.length);
+        return;
       case 'end':
         this.#endStream(id, null);
         return;
@@ -303,6 +322,25 @@ export class RpcConnection implements Rpc {
     }
   }
 
+  #receiveLargeAnswer(id: number): void {
+    const call = this.#calls.settle(id);
+    if (call === undefined) return;
+    const window = new ReceiveWindow((bytes) => this.#send('credit', id, encode(bytes)), answerWindowBytes);
+    this.#streams.set(id, window);
+    this.#largeAnswers.add(id);
+    const answer = new LargeAnswer(this.#host.clock, window, () => {
+      if (this.#streams.delete(id)) this.#send('cancel', id);
+      this.#largeAnswers.delete(id);
+      this.#endWhenIdle();
+    });
+    call.resolve(call.options?.relay ? answer : answer.decode(this.#valueBytesMax, call.options?.signal));
+  }
+
+  /** Servers also call agents, which must not be able to fill their memory. */
+  get #valueBytesMax(): number {
+    return this.#peer.kind === 'server' ? Number.POSITIVE_INFINITY : frameBytesMax;
+  }
+
   #endStream(id: number, reason: Error | null): void {
     const window = this.#streams.get(id);
     this.#streams.delete(id);
@@ -325,7 +363,12 @@ export class RpcConnection implements Rpc {
 
   /** Only the side that began to close ends the stream, so that no answer is lost. */
   #endWhenIdle(): void {
-    if (this.#closing === 'local' && this.#calls.size === 0 && this.#dispatcher.idle) this.#end();
+    if (
+      this.#closing === 'local' &&
+      this.#calls.size + this.#largeAnswers.size === 0 &&
+      this.#dispatcher.idle
+    )
+      this.#end();
   }
 
   #end(): void {

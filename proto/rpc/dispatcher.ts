@@ -2,13 +2,15 @@
  * Runs the handlers for calls, messages and streams of the other side and sends the results. The number of running
  * handlers is limited; further requests are rejected with BUSY.
  */
-import { decode, encode } from '../codec.ts';
+import { decode } from '../codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
+import type { Clock } from '../host.ts';
 import type { RpcHandlers, RpcPeer } from '../rpc.ts';
 import { encodeError } from './error-codec.ts';
-import { SendWindow } from './flow-control.ts';
+import { answerWindowBytes, SendWindow } from './flow-control.ts';
 import { encodeFrame, type Frame } from './frames.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
+import { ResultSender } from './result-sender.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
 /** Maximum number of running calls per connection. */
@@ -33,6 +35,7 @@ interface RunningStream {
 }
 
 export interface DispatcherHost {
+  readonly clock: Clock;
   readonly handlers: Handlers;
   readonly onBug: (error: unknown, method: string) => void;
 }
@@ -43,13 +46,15 @@ export class Dispatcher {
   readonly #peer: () => RpcPeer;
   readonly #streams = new Map<number, RunningStream>();
   /** Running calls. A cancelled one continues, but its answer is not sent. */
-  readonly #calls = new Set<number>();
+  readonly #calls = new Map<number, SendWindow>();
+  readonly #results: ResultSender;
   #stopped = false;
 
   constructor(host: DispatcherHost, writeBuffer: WriteBuffer, peer: () => RpcPeer) {
     this.#host = host;
     this.#writeBuffer = writeBuffer;
     this.#peer = peer;
+    this.#results = new ResultSender(host.clock, writeBuffer);
   }
 
   /** Whether no call or stream of the other side is running. */
@@ -71,9 +76,10 @@ export class Dispatcher {
         void this.#stream(id, decodeRequest(frame)).then(onIdle);
         return;
       case 'credit':
-        this.#streams.get(id)?.window.grant(decodeCredit(decode(body)));
+        (this.#streams.get(id)?.window ?? this.#calls.get(id))?.grant(decodeCredit(decode(body)));
         return;
       default:
+        this.#calls.get(id)?.close();
         this.#calls.delete(id);
         this.#stopStream(id);
     }
@@ -90,16 +96,19 @@ export class Dispatcher {
   /** The connection is gone. */
   stop(): void {
     this.#stopped = true;
+    for (const window of this.#calls.values()) window.close();
     this.#calls.clear();
     for (const id of [...this.#streams.keys()]) this.#stopStream(id);
   }
 
   async #answer(id: number, { method, params, token }: Request): Promise<void> {
     if (this.#calls.size >= callsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
-    this.#calls.add(id);
+    const window = new SendWindow(answerWindowBytes);
+    this.#calls.set(id, window);
     try {
-      const answer = encode(await this.#handler<Call>('calls', method)(params, this.#peerWith(token)));
-      if (this.#calls.has(id)) this.#writeBuffer.send(encodeFrame('answer', id, answer));
+      const answer = await this.#handler<Call>('calls', method)(params, this.#peerWith(token));
+      const sending = this.#results.send('answer', id, answer, window);
+      if (sending !== undefined) await sending;
     } catch (error) {
       this.#report(error, method);
       if (this.#calls.has(id)) this.#fail(id, error);
@@ -128,9 +137,8 @@ export class Dispatcher {
       );
       for await (const item of items) {
         if (stream.abort.signal.aborted) return;
-        const body = encode(item);
-        stream.window.spend(body.length);
-        this.#writeBuffer.send(encodeFrame('item', id, body));
+        const sending = this.#results.send('item', id, item, stream.window);
+        if (sending !== undefined) await sending;
         await this.#writeBuffer.drained();
         if (!(await stream.window.open())) return;
       }

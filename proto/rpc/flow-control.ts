@@ -6,6 +6,8 @@ import { HandshakeError } from './handshake/handshake-error.ts';
 
 /** Maximum bytes that a reader buffers; the last item may exceed it. */
 export const windowBytes = 64 * 1024;
+/** The same for the pieces of a large answer. */
+export const answerWindowBytes = 256 * 1024;
 
 /** Credit of the writer. */
 export class SendWindow {
@@ -15,6 +17,10 @@ export class SendWindow {
 
   constructor(credit: number) {
     this.#credit = credit;
+  }
+
+  get isClosed(): boolean {
+    return this.#closed;
   }
 
   /** Resolves with true when the next item may be sent, with false when the stream has ended. */
@@ -46,6 +52,7 @@ export class SendWindow {
 export class ReceiveWindow {
   readonly #grant: (bytes: number) => void;
   readonly #items: Array<{ readonly value: unknown; readonly bytes: number }> = [];
+  readonly #bytesMax: number;
   #heldBytes = 0;
   #takenBytes = 0;
   /** How the stream ended: undefined while it is open, null without an error. */
@@ -53,13 +60,14 @@ export class ReceiveWindow {
   #wake: () => void = () => {};
 
   /** `grant` sends credit to the writer. */
-  constructor(grant: (bytes: number) => void) {
+  constructor(grant: (bytes: number) => void, bytesMax = windowBytes) {
     this.#grant = grant;
+    this.#bytesMax = bytesMax;
   }
 
   /** Throws a `HandshakeError` when the writer exceeds its credit. */
   push(value: unknown, bytes: number): void {
-    if (this.#heldBytes > windowBytes) {
+    if (this.#heldBytes > this.#bytesMax) {
       throw new HandshakeError(
         'oversized',
         'PROTOCOL',
@@ -97,7 +105,7 @@ export class ReceiveWindow {
     this.#heldBytes -= bytes;
     this.#takenBytes += bytes;
     // Grants half a window at a time: a credit frame for every item would double the traffic.
-    if (this.#takenBytes * 2 >= windowBytes && this.#ending === undefined) {
+    if (this.#takenBytes * 2 >= this.#bytesMax && this.#ending === undefined) {
       this.#grant(this.#takenBytes);
       this.#takenBytes = 0;
     }

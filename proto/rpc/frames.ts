@@ -28,6 +28,8 @@ export const frameKinds = {
   pong: 14,
   cluster: 15,
   closing: 16,
+  large: 17,
+  piece: 18,
 } as const;
 
 export type FrameKind = keyof typeof frameKinds;
@@ -40,7 +42,7 @@ const lengthBytes = 4;
 const kindAndIdBytes = 5;
 export const headerBytes = lengthBytes + kindAndIdBytes;
 
-/** An answer can contain a catalog with a hundred thousand checks. */
+/** For calls and messages. Large answers and items are sent in pieces. */
 export const frameBytesMax = 64 * 1024 * 1024;
 /** Limit before the handshake is complete, so that unknown callers cannot use much memory. */
 export const handshakeFrameBytesMax = 4096;

@@ -1,6 +1,7 @@
 /** Calls that wait for an answer, with their deadlines. */
 import { ExpectedError } from '../errors.ts';
 import type { Clock, Timer } from '../host.ts';
+import type { CallOptions } from '../rpc.ts';
 
 export const callTimeoutMsDefault = 10_000;
 /** Maximum number of pending calls per connection; further ones are rejected with BUSY. */
@@ -9,6 +10,7 @@ export const callsWaitingMax = 16_384;
 interface Waiting {
   readonly resolve: (answer: unknown) => void;
   readonly reject: (reason: unknown) => void;
+  readonly options: CallOptions | undefined;
   readonly deadlineMs: number;
   readonly timeOut: () => void;
   readonly unlisten: () => void;
@@ -33,12 +35,7 @@ export class PendingCalls {
   }
 
   /** `onGivenUp` is called when the call timed out or `signal` was aborted. */
-  wait(
-    id: number,
-    what: string,
-    options: { timeoutMs?: number; signal?: AbortSignal } | undefined,
-    onGivenUp: () => void,
-  ): Promise<unknown> {
+  wait(id: number, what: string, options: CallOptions | undefined, onGivenUp: () => void): Promise<unknown> {
     if (this.#waiting.size >= callsWaitingMax) {
       return Promise.reject(new ExpectedError('BUSY', `too many pending calls (limit ${callsWaitingMax})`));
     }
@@ -56,14 +53,14 @@ export class PendingCalls {
       const unlisten = () => signal?.removeEventListener('abort', onAbort);
       signal?.addEventListener('abort', onAbort, { once: true });
       const deadlineMs = this.#clock.nowMs() + timeoutMs;
-      this.#waiting.set(id, { resolve, reject, deadlineMs, timeOut, unlisten });
+      this.#waiting.set(id, { resolve, reject, options, deadlineMs, timeOut, unlisten });
       if (deadlineMs < this.#ringsMs) this.#setTimer(deadlineMs);
       if (signal?.aborted) onAbort();
     });
   }
 
   /** Removes a call and returns its callbacks; undefined when the answer is too late. */
-  settle(id: number): Pick<Waiting, 'resolve' | 'reject'> | undefined {
+  settle(id: number): Pick<Waiting, 'resolve' | 'reject' | 'options'> | undefined {
     const call = this.#waiting.get(id);
     if (call === undefined) return undefined;
     call.unlisten();

@@ -4,9 +4,9 @@
  */
 import type { ByteStream } from './byte-stream.ts';
 
-/** Streams pause above this number of buffered bytes. */
+/** Streams and all but small answers pause above this number of buffered bytes. */
 export const highWaterMark = 1024 * 1024;
-/** Answers and messages do not pause. The connection is closed when this many bytes are buffered. */
+/** Small answers and messages do not pause. The connection is closed when this many bytes are buffered. */
 export const writeBufferBytesMax = 192 * 1024 * 1024;
 const joinBytesMax = 64 * 1024;
 
@@ -29,6 +29,10 @@ export class WriteBuffer {
   /** Bytes that were not passed to the kernel yet. */
   get waitingBytes(): number {
     return this.#bytes + this.#stream.bufferedBytes;
+  }
+
+  get isFull(): boolean {
+    return !this.#closed && this.waitingBytes > highWaterMark;
   }
 
   send(frame: Uint8Array): void {
@@ -56,7 +60,7 @@ export class WriteBuffer {
 
   /** Resolves when the buffer has room again or the connection is closed. */
   async drained(): Promise<void> {
-    while (!this.#closed && this.waitingBytes > highWaterMark) {
+    while (this.isFull) {
       await new Promise<void>((resolve) => {
         this.#waiters.push(resolve);
       });

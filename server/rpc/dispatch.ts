@@ -3,6 +3,7 @@ import type { z } from 'zod';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { CallMethod, RpcHandlers, RpcPeer, StreamMethod } from '../../proto/rpc.ts';
+import { startRead } from '../../proto/slices/scheduler.ts';
 import { type Caller, callerOf } from './caller.ts';
 import { type Method, MethodRequest, type PerRequest } from './method.ts';
 import { type MethodContext, untilStopped } from './methods/context.ts';
@@ -37,17 +38,25 @@ async function runCall(
   const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
   const request = new MethodRequest(context, caller);
   authorize(method, params, request);
-  if (evaluate(method.runsOn, params, request) === 'any') return method.handle(params, request);
+  // Lists for clients wait for a slice. What agents and servers need to report a failure never does.
+  const isList = method.access === 'filtered' && method.idempotency === 'read';
+  const handle = (given: unknown) =>
+    isList ? startRead(clock, () => method.handle(given, request)) : method.handle(given, request);
+  if (evaluate(method.runsOn, params, request) === 'any') return handle(params);
   const paramsNow = () => method.paramsForLeader?.(params, Math.round(clock.nowMs() - receivedMs)) ?? params;
   return context.leader.run({
     wasForwarded: caller.kind === 'server',
     idempotency: evaluate(method.idempotency, params, request),
     local: async ({ raftNode }) => {
       if (method.readBarrier) await raftNode.readBarrier(evaluate(method.readBarrier, params, request));
-      return method.handle(paramsNow(), request);
+      return handle(paramsNow());
     },
     remote: (leader, timeoutMs) =>
-      leader.call(method.name as CallMethod, paramsNow() as never, { timeoutMs, ...caller.credentials }),
+      leader.call(method.name as CallMethod, paramsNow() as never, {
+        timeoutMs,
+        relay: isList && !peer.inProcess,
+        ...caller.credentials,
+      }),
   });
 }
 

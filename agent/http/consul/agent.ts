@@ -1,5 +1,7 @@
 /** `/v1/agent/…`: the agent itself and its membership in the cluster. */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { mapSliced } from '../../../proto/slices/lists.ts';
+import { runSliced, startRead } from '../../../proto/slices/scheduler.ts';
 import { consulVersion } from '../../../proto/version.ts';
 import { error500, multiError } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
@@ -52,8 +54,10 @@ async function members(
     throw error500('Network segments are not supported in this version of Consul');
   }
   if (request.has('wan') && !facts.server) return json(null);
-  const readable = membership.members().filter(({ name }) => request.access.allows('node:read', name));
-  const lan = readable.map(shapeMember);
+  const readable = await startRead(clock, () =>
+    membership.members().filter(({ name }) => request.access.allows('node:read', name)),
+  );
+  const lan = await runSliced(clock, mapSliced(readable, shapeMember));
   return json(await applyFilter(request, clock, request.has('wan') ? wanMembers(lan) : lan, memberFields));
 }
 

@@ -1,6 +1,8 @@
 /** `/v1/coordinate/…` and `near=`: network coordinates, as this agent knows them from gossip. */
 import { type Coordinate, coordinateDimensions } from '../../../proto/gossip/serf/coordinate.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
+import { forEachSliced, sortSliced } from '../../../proto/slices/lists.ts';
+import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { estimate } from '../../gossip/serf/coordinate-distance.ts';
 import { parseBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
@@ -76,7 +78,7 @@ async function node(request: ApiRequest, context: RouteContext): Promise<ApiResp
  */
 export async function sortByDistance<Row>(
   request: ApiRequest,
-  { facts, membership }: Pick<HttpContext, 'facts' | 'membership'>,
+  { clock, facts, membership }: Pick<HttpContext, 'clock' | 'facts' | 'membership'>,
   rows: readonly Row[],
   nodeOf: (row: Row) => string,
 ): Promise<readonly Row[]> {
@@ -85,7 +87,14 @@ export async function sortByDistance<Row>(
   const known = await membership.coordinates();
   const from = known.get(near === '_agent' ? facts.node : near);
   if (from === undefined) return rows;
-  const distances = new Map([...known].map(([name, to]) => [name, estimate(from, to)]));
+  const distances = new Map<string, number>();
+  await runSliced(
+    clock,
+    forEachSliced(known, ([name, to]) => distances.set(name, estimate(from, to))),
+  );
   const distanceOf = (row: Row) => distances.get(nodeOf(row)) ?? Number.MAX_VALUE;
-  return rows.toSorted((a, b) => distanceOf(a) - distanceOf(b));
+  return runSliced(
+    clock,
+    sortSliced(rows, (a, b) => distanceOf(a) - distanceOf(b)),
+  );
 }

@@ -2,7 +2,8 @@
 
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../../proto/host.ts';
-import { EncodedJson } from '../response.ts';
+import { encodeJson } from '../json/encode-json.ts';
+import { JsonBody } from '../json/json-body.ts';
 
 const bytesMax = 16 * 1024 * 1024;
 /** Estimated memory of an entry beside its key and body: there can be many small ones. */
@@ -13,7 +14,8 @@ const ageMsMax = 10_000;
 interface Entry {
   readonly version: string;
   readonly endMs: number;
-  readonly body: Promise<EncodedJson>;
+  /** A body that is too large for the cache is shared for as long as it is in memory anyway. */
+  body: Promise<JsonBody> | WeakRef<JsonBody>;
 }
 
 export class ResponseCache {
@@ -26,25 +28,35 @@ export class ResponseCache {
 
   /** Whether the next `get` returns a response that was encoded before. */
   has(key: string, version: string): boolean {
-    const known = this.#entries.get(key);
-    return known !== undefined && known.version === version && known.endMs > this.#clock.nowMs();
+    return this.#find(key, version) !== undefined;
   }
 
-  /** `version` identifies the rows from which `makeValue` makes the response. */
-  get(key: string, version: string, makeValue: () => unknown): Promise<EncodedJson> {
-    if (this.has(key, version)) return this.#entries.get(key)!.body;
-    const entry = { version, endMs: this.#clock.nowMs() + ageMsMax, body: encode(makeValue) };
+  /** `version` identifies the rows from which `makeValue` makes the response, as a value or a `JsonBody`. */
+  get(key: string, version: string, makeValue: () => unknown): Promise<JsonBody> {
+    const known = this.#find(key, version);
+    if (known !== undefined) return Promise.resolve(known);
+    const encoding = this.#encode(makeValue);
+    const entry: Entry = { version, endMs: this.#clock.nowMs() + ageMsMax, body: encoding };
     const size = entryBytes + key.length;
     this.#entries.set(key, entry, { size });
     const remove = () => this.#entries.peek(key) === entry && this.#entries.delete(key);
-    entry.body.then(({ bytes }) => {
+    encoding.then((body) => {
       // The size of the body is known only now. A compressed copy is never larger.
-      if (remove()) this.#entries.set(key, entry, { size: size + 2 * bytes.length });
+      const fullSize = size + 2 * body.size;
+      if (fullSize > bytesMax) entry.body = new WeakRef(body);
+      else if (remove()) this.#entries.set(key, entry, { size: fullSize });
     }, remove);
-    return entry.body;
+    return encoding;
   }
-}
 
-async function encode(makeValue: () => unknown): Promise<EncodedJson> {
-  return new EncodedJson(await makeValue());
+  #find(key: string, version: string): Promise<JsonBody> | JsonBody | undefined {
+    const known = this.#entries.get(key);
+    if (known?.version !== version || known.endMs <= this.#clock.nowMs()) return undefined;
+    return known.body instanceof WeakRef ? known.body.deref() : known.body;
+  }
+
+  async #encode(makeValue: () => unknown): Promise<JsonBody> {
+    const value = await makeValue();
+    return value instanceof JsonBody ? value : encodeJson(this.#clock, value);
+  }
 }

@@ -2,15 +2,12 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encode } from '../../../proto/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
-import { RpcConnection } from '../../../proto/rpc/connection.ts';
-import type { Handlers } from '../../../proto/rpc/dispatcher.ts';
 import { windowBytes } from '../../../proto/rpc/flow-control.ts';
 import { encodeFrame, type FrameKind, frameKinds } from '../../../proto/rpc/frames.ts';
-import { handshake } from '../../../proto/rpc/handshake/handshake.ts';
 import type { EventFilter } from '../../../proto/rpc.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
-import { VirtualClock } from '../../sim/machine/clock.ts';
-import { MemoryNetwork, type MemoryStream, memoryPair, statusOf, testHost } from './memory-network.ts';
+import { connected } from './connected.ts';
+import { statusOf } from './memory-network.ts';
 
 const all: EventFilter = {
   kinds: [],
@@ -23,36 +20,6 @@ const all: EventFilter = {
   expression: '',
 };
 const fromStart = { after: 0, logId: '', filter: all };
-
-interface Pair {
-  near: RpcConnection;
-  far: RpcConnection;
-  clock: VirtualClock;
-  streams: [MemoryStream, MemoryStream];
-  bugs: unknown[];
-}
-
-/** Two connected sides; `far` answers with `handlers`. */
-async function connected(handlers: Handlers, nearHandlers: Handlers = {}): Promise<Pair> {
-  const clock = new VirtualClock();
-  const network = new MemoryNetwork();
-  const bugs: unknown[] = [];
-  const onBug = (error: unknown) => bugs.push(error);
-  const nearHost = testHost({ clock, network, identity: { nodeId: 'near' }, handlers: nearHandlers, onBug });
-  const farHost = testHost({ clock, network, identity: { nodeId: 'far' }, handlers, onBug });
-  const streams = memoryPair();
-  const [shakenNear, shakenFar] = await Promise.all([
-    handshake(streams[0], 'caller', nearHost),
-    handshake(streams[1], 'listener', farHost),
-  ]);
-  return {
-    near: new RpcConnection(streams[0], 'caller', shakenNear, nearHost),
-    far: new RpcConnection(streams[1], 'listener', shakenFar, farHost),
-    clock,
-    streams,
-    bugs,
-  };
-}
 
 async function* positions(upTo: number): AsyncGenerator<StreamRecord> {
   for (let n = 1; n <= upTo; n++) yield { Position: n };
@@ -331,12 +298,10 @@ test('a silent connection is closed after three pings', async () => {
 });
 
 test('a peer that does not read is disconnected', async () => {
-  const body = 'x'.repeat(10_000_000);
-  const { near, far, streams, clock } = await connected({
-    calls: { status: async () => ({ ...statusOf(0), leader: body }) },
-  });
+  const secret = 'x'.repeat(10_000_000);
+  const { far, streams, clock } = await connected({});
   streams[0].stalled = true;
-  for (let n = 0; n < 25; n++) failureOf(near.call('status', {})).catch(() => {});
+  for (let n = 0; n < 25; n++) failureOf(far.call('acl.resolve', { secret })).catch(() => {});
   await clock.settleFor(1);
   expect(await far.closed).toMatchObject({ reason: 'slow_reader' });
 });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { ResponseCache } from '../../../../agent/http/consul/response-cache.ts';
+import type { EncodedJson } from '../../../../agent/http/json/json-body.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { startApi } from '../harness.ts';
 
@@ -12,7 +13,7 @@ function startCache() {
       encoded.push(key);
       return value;
     });
-    return JSON.parse((await body).bytes.toString()) as unknown;
+    return JSON.parse(((await body) as EncodedJson).bytes.toString()) as unknown;
   };
   return { clock, cache, encoded, get };
 }
@@ -114,4 +115,11 @@ test('with ?cached, the second response says that it comes from the cache', asyn
   expect((await api.request(path)).header('x-cache')).toBe('MISS');
   const second = await api.request(path);
   expect([second.header('x-cache'), second.header('age')]).toEqual(['HIT', '0']);
+});
+
+test('a body that is too large for the cache is shared while it is in use', async () => {
+  const { cache } = startCache();
+  const get = () => cache.get('a', '1', () => Array(100).fill('x'.repeat(100_000)));
+  const first = await get();
+  expect((await get()) === first).toBe(true);
 });

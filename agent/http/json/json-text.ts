@@ -1,0 +1,29 @@
+import type { Piece } from '../../../proto/slices/pieces.ts';
+
+/** The text of `JSON.stringify`, one piece at a time. See `encodeJson` for `pretty`. */
+export function* jsonTexts(pieces: readonly Piece[], pretty: boolean): Generator<string, void, void> {
+  const open: Array<{ readonly isArray: boolean; comma: string }> = [];
+  const newline = (depth: number) => (pretty ? `\n${'    '.repeat(depth)}` : '');
+  for (const piece of pieces) {
+    const current = open.at(-1);
+    if (piece.kind === 'open') {
+      const key = current?.isArray === false ? JSON.stringify(piece.key) + (pretty ? ': ' : ':') : '';
+      yield (current ? current.comma + newline(open.length) : '') + key + (piece.isArray ? '[' : '{');
+      open.push({ isArray: piece.isArray, comma: '' });
+    } else if (piece.kind === 'add') {
+      const text = pretty
+        ? JSON.stringify(piece.entries, null, 4)
+            .slice(1, -2)
+            .replaceAll('\n', newline(open.length - 1))
+        : JSON.stringify(piece.entries).slice(1, -1);
+      // All its values are undefined.
+      if (text === '') continue;
+      yield current!.comma + text;
+    } else {
+      open.pop();
+      yield newline(open.length) + (current!.isArray ? ']' : '}');
+    }
+    if (current) current.comma = ',';
+  }
+  if (pretty) yield '\n';
+}

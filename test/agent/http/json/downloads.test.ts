@@ -1,0 +1,26 @@
+import { expect, test, vi } from 'vitest';
+import { blockedMsMax, Downloads } from '../../../../agent/http/json/downloads.ts';
+
+const ignore = () => {};
+
+test('a body of any size counts once, until its last client has it', () => {
+  const downloads = new Downloads(100);
+  const body = { size: 500 };
+  const other = () => downloads.add({ size: 1 }, 0, ignore);
+  for (const download of [downloads.add(body, 0, ignore), downloads.add(body, 0, ignore)]) {
+    expect(other).toThrow('too many large reads');
+    downloads.remove(download);
+  }
+  expect(other).not.toThrow();
+});
+
+test('a client that does not read is disconnected only when its memory is needed', () => {
+  const downloads = new Downloads(100);
+  const [blocked, reading] = [vi.fn(), vi.fn()];
+  downloads.add({ size: 40 }, 0, blocked).blockedSinceMs = 0;
+  downloads.add({ size: 40 }, blockedMsMax, reading);
+  expect(blocked).not.toHaveBeenCalled();
+  downloads.add({ size: 40 }, blockedMsMax, ignore);
+  expect(blocked).toHaveBeenCalledOnce();
+  expect(reading).not.toHaveBeenCalled();
+});
