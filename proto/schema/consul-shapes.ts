@@ -59,7 +59,7 @@ const serverMeta = {
   version: consulVersion,
 };
 
-function metaOf({ id, meta }: ServiceRow): Readonly<Record<string, string>> {
+export function metaOf({ id, meta }: ServiceRow): Readonly<Record<string, string>> {
   return id === consulServiceName ? { ...serverMeta, ...meta } : meta;
 }
 

@@ -69,6 +69,9 @@ function lookUp(
     case 'ServiceAddress ==':
     case 'Service.Address ==':
       return readsAllServices ? lookups.serviceAddress.nodes(value) : null;
+    case 'ServiceMeta ==':
+    case 'Service.Meta ==':
+      return readsAllServices ? lookups.serviceMeta.nodes(metaPair(field.path.at(-1)!, value)) : null;
     case 'ServiceTags in':
     case 'Service.Tags in':
       return readsAllServices && hasInstances ? lookups.serviceTag.nodes(value.toLowerCase()) : null;

@@ -1,5 +1,6 @@
 /** The secondary indexes of the catalog. They follow from its rows, so snapshots do not contain them. */
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
+import { metaOf } from '../../proto/schema/consul-shapes.ts';
 import { ValueIndex } from './value-index.ts';
 
 /** In each update, `before` is undefined for a new row, and `after` for a removed one. */
@@ -14,6 +15,8 @@ export class Lookups {
   readonly serviceAddress = new ValueIndex();
   /** In lower case. */
   readonly serviceTag = new ValueIndex();
+  /** By `metaPair`, as clients see it. */
+  readonly serviceMeta = new ValueIndex();
   readonly checkStatus = new ValueIndex();
   /** The name of the check's service, or ''. */
   readonly checkService = new ValueIndex();
@@ -22,13 +25,15 @@ export class Lookups {
     this.nodeName.replace(name, before?.name.toLowerCase(), after?.name.toLowerCase());
     this.nodeState.replace(name, before?.state, after?.state);
     this.nodeAddress.replace(name, before?.address, after?.address);
-    if (before?.meta !== after?.meta) this.nodeMeta.replaceAll(name, metaPairs(before), metaPairs(after));
+    if (before?.meta !== after?.meta)
+      this.nodeMeta.replaceAll(name, metaPairs(before?.meta), metaPairs(after?.meta));
   }
 
   updateService(node: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {
     this.serviceName.replace(node, before?.name, after?.name);
     this.serviceAddress.replace(node, before?.address, after?.address);
     this.serviceTag.replaceAll(node, lowerCaseTags(before), lowerCaseTags(after));
+    this.serviceMeta.replaceAll(node, metaPairs(before && metaOf(before)), metaPairs(after && metaOf(after)));
   }
 
   updateCheck(node: string, before: CheckRow | undefined, after: CheckRow | undefined): void {
@@ -41,8 +46,8 @@ export function metaPair(key: string, value: string): string {
   return `${key}:${value}`;
 }
 
-function metaPairs(row: NodeRow | undefined): string[] {
-  return Object.entries(row?.meta ?? {}).map(([key, value]) => metaPair(key, value));
+function metaPairs(meta: NodeRow['meta'] | undefined): string[] {
+  return Object.entries(meta ?? {}).map(([key, value]) => metaPair(key, value));
 }
 
 function lowerCaseTags(row: ServiceRow | undefined): string[] {

@@ -150,3 +150,13 @@ test('an alias of another node does not take checks that are hidden from it for 
   expect(await follow(limited, 'instance-4')).toMatchObject([{ id: 'check-shop' }]);
   expect(await follow(limited, '')).toEqual([]);
 });
+
+test('a forwarded query is selected after access control, and an invalid filter is rejected with its reason', async () => {
+  const { wait, createToken } = await startAclCluster();
+  const read = (as: Rpc, filter: string) =>
+    wait(textOf(as, { of: 'checks', select: { filter, pending: 'critical' } }, 'default'));
+  const full = await createToken('full', readAll);
+  expect((await read(full, 'payroll in Output')).match(/output of \w+/g)).toEqual(['output of payroll']);
+  expect(await read(await createToken('limited', allButPayroll), 'payroll in Output')).not.toContain('db-1');
+  await expect(read(full, 'Nme == x')).rejects.toThrow('Selector "Nme" is not valid');
+});

@@ -102,3 +102,12 @@ test('another value of output is rejected', async () => {
   const rejected = await api.request('/v1/health/node/a?output=fresh');
   expect([rejected.status, rejected.text]).toEqual([400, 'Invalid output: "fresh" is not "live"']);
 });
+
+test('a filter sees the newest output, and other filters select before the agents are called', async () => {
+  const { calls, read } = await cluster({ a: 'full', b: 'empty' });
+  const nodes = async (filter: string) =>
+    (await read(`/v1/health/state/any?output=live&filter=${filter}`)).map(({ Node }) => Node);
+  await nodes('Node==b');
+  expect(calls.map(({ node }) => node)).toEqual(['b']);
+  expect(await nodes('Output==full')).toEqual(['a']);
+});
