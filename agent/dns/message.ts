@@ -36,7 +36,7 @@ export interface DnsQuery {
   readonly rejected: Rcode | null;
 }
 
-const headerBytes = 12;
+export const headerBytes = 12;
 /** Maximum size of a UDP response without EDNS, and the least that EDNS can announce. */
 const plainUdpBytes = 512;
 /** Maximum payload of a UDP packet. */
@@ -46,6 +46,7 @@ const queryBytesMax = 4_096;
 const isResponse = 0x8000;
 const opcodeMask = 0x7800;
 const recursionDesired = 0x0100;
+const noQuestion = new Uint8Array(0);
 
 /** Null for what must not be answered: responses, and packets without a header. */
 export function readQuery(bytes: Uint8Array): DnsQuery | null {
@@ -56,7 +57,7 @@ export function readQuery(bytes: Uint8Array): DnsQuery | null {
   const query = {
     id: packet.readUInt16BE(0),
     repeatedFlags: flags & (opcodeMask | recursionDesired),
-    question: new Uint8Array(0),
+    question: noQuestion,
     labels: [],
     type: '',
     hasEdns: false,
@@ -71,7 +72,8 @@ export function readQuery(bytes: Uint8Array): DnsQuery | null {
     const { questions: [asked] = [], additionals: options = [] } = dnsPacket.decode(packet);
     const edns = options.find((record) => record.type === 'OPT');
     return {
-      ...query,
+      id: query.id,
+      repeatedFlags: query.repeatedFlags,
       question: packet.subarray(headerBytes, endOfQuestion(packet)),
       labels: asked!.name === '.' ? [] : asked!.name.toLowerCase().split('.'),
       type: asked!.type,
@@ -95,7 +97,7 @@ function endOfQuestion(packet: Buffer): number {
   return end;
 }
 
-function endOfName(bytes: Uint8Array, start: number): number {
+export function endOfName(bytes: Uint8Array, start: number): number {
   let at = start;
   for (;;) {
     const length = bytes[at]!;
@@ -118,7 +120,7 @@ const optionBytes = 11;
 /** The size of queries that we announce. */
 const ednsBytes = 1_232;
 /** A compressed name refers to one of the first 16 KiB. */
-const pointerMax = 0x3fff;
+export const pointerMax = 0x3fff;
 
 export function hasAnswers(response: Uint8Array): boolean {
   return response[6] !== 0 || response[7] !== 0;
@@ -133,12 +135,21 @@ export function repeatFor(response: Uint8Array, { id, question }: DnsQuery): Buf
   return own;
 }
 
-/** Equal for queries that differ only in their id and in the case of their question. */
-export function queryKey(packet: Uint8Array, { question }: DnsQuery): string {
-  const text = Buffer.from(packet.buffer, packet.byteOffset, packet.byteLength).toString('latin1', 2);
-  const [start, end] = [headerBytes - 2, headerBytes - 2 + question.length];
-  const name = text.slice(start, end).replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
-  return text.slice(0, start) + name + text.slice(end);
+const keyBytes = Buffer.alloc(queryBytesMax + 1);
+
+/** Equal for queries that differ only in their id and in the case of their name. The packet need not be valid. */
+export function queryKey(packet: Uint8Array, transport: Transport): string {
+  const length = Math.min(packet.length, keyBytes.length);
+  keyBytes[1] = transport.charCodeAt(0);
+  let isAfterName = false;
+  for (let at = 2; at < length; at++) {
+    const byte = packet[at]!;
+    const isName: boolean = at >= headerBytes && !isAfterName;
+    // The length of a label is below 64, so it is no letter.
+    keyBytes[at] = isName && byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte;
+    if (isName && byte === 0) isAfterName = true;
+  }
+  return keyBytes.toString('latin1', 1, length);
 }
 
 /** Builds one response of at most `bytesMax` bytes. Answers have to be added before all authority records. */
@@ -204,7 +215,7 @@ export class ResponseWriter {
     const { id, repeatedFlags, question, hasEdns } = this.#query;
     const { answers, authorities, additionals } = this.#sections;
     const code = rcodes[rcode];
-    const header = Buffer.alloc(headerBytes);
+    const header = Buffer.allocUnsafe(headerBytes);
     header.writeUInt16BE(id, 0);
     const flags = [
       [isResponse, true],

@@ -1,12 +1,13 @@
 /** Answers DNS queries about the catalog. Everything that `dns/server.ts` loads with the first query. */
-import { isExpected } from '../../proto/errors.ts';
+import { LRUCache } from 'lru-cache';
+import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { Membership } from '../gossip/membership.ts';
 import { knownServers } from '../server-client/known-servers.ts';
 import { CatalogReader, type Instance, type NodeRecord } from './catalog-reader.ts';
-import { addressOfPointer, hexToAddress, type Lookup, parseLookup } from './lookup.ts';
+import { addressOfPointer, hexToAddress, parseLookup } from './lookup.ts';
 import {
   type DnsQuery,
   type DnsRecord,
@@ -18,6 +19,7 @@ import {
   repeatFor,
   type Transport,
 } from './message.ts';
+import { PreparedResponse } from './prepared-response.ts';
 import {
   type AnswerRecords,
   addressRecords,
@@ -27,6 +29,7 @@ import {
   weightFactorOf,
 } from './records.ts';
 import { Recursor } from './recursor.ts';
+import type { Lease, Read } from './result-cache.ts';
 import { shuffled, stableOrder } from './selection.ts';
 
 export interface DnsContext {
@@ -49,6 +52,14 @@ const aliasesMax = 3;
 /** An answer is used again for this many times the time that it took. */
 const reuseFactor = 4;
 const reuseMsMax = 250;
+/** Limit for the memory of prepared responses. */
+const preparedBytesMax = 16 * 1024 * 1024;
+
+interface Prepared {
+  readonly response: PreparedResponse;
+  readonly lease: Lease;
+  readonly config: AgentConfig;
+}
 
 interface LookupOptions extends RecordOptions {
   /** Number of CNAME records that led to this name. */
@@ -61,7 +72,8 @@ interface Reply {
   readonly answers: readonly AnswerRecords[];
   /** Sent if there is space. */
   readonly optional: readonly DnsRecord[];
-  readonly authorities?: readonly DnsRecord[];
+  /** Of the read from which the reply follows; absent if it also depends on anything else. */
+  readonly lease?: Lease | undefined;
 }
 
 const nameError: Reply = { rcode: 'NXDOMAIN', answers: [], optional: [] };
@@ -73,6 +85,8 @@ export class Responder {
   readonly #recursor: Recursor;
   /** In progress, or just given. */
   readonly #answers = new Map<string, Promise<Uint8Array>>();
+  readonly #prepared = new LRUCache<string, Prepared>({ maxSize: preparedBytesMax });
+  #lastSoa: { readonly record: DnsRecord; readonly serial: number; readonly soa: object } | null = null;
   #pending = 0;
 
   constructor(context: DnsContext) {
@@ -81,7 +95,8 @@ export class Responder {
     this.#catalog = new CatalogReader({
       clock,
       rpc,
-      settings: () => ({ ...config().dns, pendingStatus: config().pendingStatus }),
+      settings: () => config().dns,
+      pendingStatus: () => config().pendingStatus,
     });
     this.#recursor = new Recursor(() => ({
       servers: config().recursors,
@@ -91,13 +106,21 @@ export class Responder {
 
   /** Null for packets that must not be answered. Never rejects. */
   async answer(packet: Uint8Array, transport: Transport): Promise<Uint8Array | null> {
+    const key = queryKey(packet, transport);
+    const prepared = this.#prepared.get(key);
+    if (prepared !== undefined) {
+      const { config, random } = this.#context;
+      if (prepared.config === config() && this.#catalog.reuse(prepared.lease))
+        return prepared.response.for(packet, random);
+      this.#prepared.delete(key);
+    }
     const query = readQuery(packet);
     if (query === null) return null;
     if (query.rejected !== null) return this.#failure(query, query.rejected);
     if (this.#pending >= pendingMax) return this.#failure(query, 'SERVFAIL');
     this.#pending++;
     try {
-      return repeatFor(await this.#answerOnce(query, packet, transport), query);
+      return repeatFor(await this.#answerOnce(key, query, packet, transport), query);
     } catch (error) {
       if (!isExpected(error)) this.#context.onBug(error, 'DNS');
       return this.#failure(query, 'SERVFAIL');
@@ -110,9 +133,8 @@ export class Responder {
    * Equal queries at the same time get the same answer, and so do those of the next milliseconds: a flood of queries for a large
    * service takes only a part of the processor.
    */
-  #answerOnce(query: DnsQuery, packet: Uint8Array, transport: Transport): Promise<Uint8Array> {
+  #answerOnce(key: string, query: DnsQuery, packet: Uint8Array, transport: Transport): Promise<Uint8Array> {
     const { clock } = this.#context;
-    const key = `${transport} ${queryKey(packet, query)}`;
     const known = this.#answers.get(key);
     if (known !== undefined) return known;
     const startMs = clock.nowMs();
@@ -122,7 +144,7 @@ export class Responder {
     answer.then((response) => {
       const reuseMs = Math.min(reuseMsMax, (clock.nowMs() - startMs) * reuseFactor);
       const isReusable = hasAnswers(response) && reuseMs > 0 && this.#answers.size < pendingMax;
-      if (isReusable) clock.after(reuseMs, forget);
+      if (isReusable && !this.#prepared.has(key)) clock.after(reuseMs, forget);
       else forget();
     }, forget);
     return answer;
@@ -134,18 +156,47 @@ export class Responder {
     const domain = this.#domainOf(name);
     if (domain !== undefined) {
       const reply = await this.#lookUp({ name, type: query.type, aliases: 0 }, domain);
-      return this.#write(query, transport, domain, reply);
+      return this.#prepare(packet, transport, reply, this.#write(query, transport, domain, reply));
     }
     const address = addressOfPointer(labels);
     if (address !== null && (query.type === 'PTR' || query.type === 'ANY')) {
-      const reply = await this.#pointers(address, name);
+      let reply: Reply;
+      try {
+        reply = await this.#pointers(address, name);
+      } catch (error) {
+        // Public addresses keep their names without servers. But only the catalog can tell that an address has none.
+        const recursive = isExpected(error) ? await this.#recursor.forward(packet, transport) : null;
+        if (recursive === null || !hasAnswers(recursive)) throw error;
+        return recursive;
+      }
       // REFUSED would cost a client with musl five seconds if its resolver forwards these queries to the agent.
       const isFinal = reply !== nameError || !this.#recursor.isUsed;
-      if (isFinal) return this.#write(query, transport, labels.slice(1).join('.'), reply);
+      const zone = labels.slice(1).join('.');
+      if (isFinal) return this.#prepare(packet, transport, reply, this.#write(query, transport, zone, reply));
     }
     const recursive = await this.#recursor.forward(packet, transport);
     if (recursive !== null) return recursive;
     return this.#failure(query, this.#recursor.isUsed ? 'SERVFAIL' : 'REFUSED');
+  }
+
+  /** Keeps `bytes` for equal queries if the reply has a lease, and returns them. */
+  #prepare(
+    packet: Uint8Array,
+    transport: Transport,
+    { lease, answers }: Reply,
+    bytes: Uint8Array,
+  ): Uint8Array {
+    if (lease === undefined || answers.some(({ answer }) => answer.type === 'CNAME')) return bytes;
+    const response = PreparedResponse.from(bytes);
+    if (response === null) return bytes;
+    // The objects for the answers are larger than their bytes.
+    const size = 500 + packet.length + 6 * bytes.length;
+    this.#prepared.set(
+      queryKey(packet, transport),
+      { response, lease, config: this.#context.config() },
+      { size },
+    );
+    return bytes;
   }
 
   #domainOf(name: string): string | undefined {
@@ -155,7 +206,7 @@ export class Responder {
   async #lookUp(query: Omit<LookupOptions, 'ttl'>, domain: string): Promise<Reply> {
     const { dns, datacenter } = this.#context.config();
     const lookup = parseLookup(query.name.split('.').slice(0, -domain.split('.').length), datacenter);
-    const options = { ...query, ttl: dns.nodeTtl };
+    const options = { name: query.name, type: query.type, aliases: query.aliases, ttl: dns.nodeTtl };
     switch (lookup.of) {
       case 'domain':
         return this.#domainRecords(domain, options);
@@ -166,30 +217,36 @@ export class Responder {
       case 'address':
         return replyWith(addressRecords(hexToAddress(lookup.hex), options));
       case 'node': {
-        const node = await this.#node(lookup.node);
+        const { items, lease } = await this.#node(lookup.node);
+        const [node] = items;
         if (node === undefined) return nameError;
         const texts = metaRecords(node, options);
         const answers = addressRecords(node.address, options);
-        if (query.type === 'TXT' || query.type === 'ANY') return replyWith([...answers, ...texts]);
+        if (query.type === 'TXT' || query.type === 'ANY') return replyWith([...answers, ...texts], lease);
         return {
-          ...replyWith(await this.#resolved(answers, options)),
+          ...replyWith(await this.#resolved(answers, options), lease),
           optional: dns.nodeMetaTxt ? texts : [],
         };
       }
       case 'service': {
         const ttl = serviceTtl(dns.serviceTtl, lookup.service);
+        const read = await this.#catalog.service(lookup.service);
+        const { lease } = read;
         // As in Consul, an instance that has this name as its address gets the address of its node.
-        const instances = (await this.#instances(lookup)).map((instance) =>
+        const instances = this.#instances(read, lookup.tag).map((instance) =>
           instance.address === query.name ? { ...instance, address: '' } : instance,
         );
-        if (instances.length === 0) return nameError;
+        if (instances.length === 0 && read.isUnconfirmed) throw new ExpectedError('NO_SERVERS');
+        if (instances.length === 0) return { ...nameError, lease };
         if (query.type === 'SRV') {
           const weightFactor = weightFactorOf(instances);
           const suffix = `${datacenter}.${domain}`;
           const srv = { ...options, ttl, suffix, weightFactor };
-          return { ...noRecords, answers: instances.map((instance) => srvRecords(instance, srv)) };
+          return { ...noRecords, lease, answers: instances.map((instance) => srvRecords(instance, srv)) };
         }
-        return replyWith(await this.#serviceAddresses(instances, { ...options, ttl }));
+        const isRandom = dns.aRecordLimit > 0 && instances.length > dns.aRecordLimit;
+        const addresses = await this.#serviceAddresses(instances, { ...options, ttl });
+        return replyWith(addresses, isRandom ? undefined : lease);
       }
     }
   }
@@ -224,20 +281,19 @@ export class Responder {
   }
 
   /** Without a server, gossip knows the address of a node too. */
-  async #node(name: string): Promise<NodeRecord | undefined> {
+  async #node(name: string): Promise<Read<NodeRecord>> {
     try {
-      return (await this.#catalog.node(name)).items[0];
+      return await this.#catalog.node(name);
     } catch (error) {
       const member = this.#context.membership.member(name);
       if (!isExpected(error) || member === undefined) throw error;
-      return { name, address: member.address.host, meta: {} };
+      return { items: [{ name, address: member.address.host, meta: {} }], current: false };
     }
   }
 
   /** In an order that is the same for each answer of this agent, but not the same for all agents. */
-  async #instances({ service, tag }: Lookup & { of: 'service' }): Promise<readonly Instance[]> {
+  #instances(read: Read<Instance>, tag: string): readonly Instance[] {
     const { dns, nodeName } = this.#context.config();
-    const read = await this.#catalog.service(service);
     const wanted = stableOrder(read, nodeName).filter(
       ({ passing, tags }) => (passing || !dns.onlyPassing) && (tag === '' || tags.includes(tag)),
     );
@@ -257,24 +313,26 @@ export class Responder {
   async #pointers(address: string, name: string): Promise<Reply> {
     const { dnsDomains, dns } = this.#context.config();
     // The catalog has IPv6 addresses in their short form.
-    const names = await this.#namesOf(
+    const { items: names, lease } = await this.#namesOf(
       address.includes(':') ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address,
     );
     if (names.length === 0) return nameError;
     return replyWith(
       names.map((found) => ({ name, type: 'PTR', ttl: dns.nodeTtl, data: `${found}.${dnsDomains[0]}` })),
+      lease,
     );
   }
 
-  /** Without a server, from gossip. */
-  async #namesOf(address: string): Promise<readonly string[]> {
+  /** Without an answer of a server, from gossip. That lacks services and external nodes, so it cannot show that an address has no name. */
+  async #namesOf(address: string): Promise<Read<string>> {
     const { datacenter } = this.#context.config();
     try {
-      return (await this.#catalog.namesOf(address, datacenter)).items;
+      return await this.#catalog.namesOf(address, datacenter);
     } catch (error) {
       if (!isExpected(error)) throw error;
       const members = this.#context.membership.members().filter((member) => member.address.host === address);
-      return members.map((member) => `${member.name}.node.${datacenter}`);
+      if (members.length === 0) throw error;
+      return { items: members.map((member) => `${member.name}.node.${datacenter}`), current: false };
     }
   }
 
@@ -299,17 +357,22 @@ export class Responder {
   /** Answers without records have it too, because its `min_ttl` limits how long resolvers keep them. */
   #soa(domain: string): DnsRecord {
     const { soa } = this.#context.config().dns;
+    const serial = Math.floor(this.#context.clock.wallMs() / 1000);
+    const last = this.#lastSoa;
+    // The same object is encoded only once.
+    if (last?.serial === serial && last.soa === soa && last.record.name === domain) return last.record;
     const { refresh, retry, expire, minTtl } = soa;
     const data = {
       mname: `ns.${domain}`,
       rname: `hostmaster.${domain}`,
-      serial: Math.floor(this.#context.clock.wallMs() / 1000),
+      serial,
       refresh,
       retry,
       expire,
       minimum: minTtl,
     };
-    return { name: domain, type: 'SOA', ttl: minTtl, data };
+    this.#lastSoa = { record: { name: domain, type: 'SOA', ttl: minTtl, data }, serial, soa };
+    return this.#lastSoa.record;
   }
 
   #write(query: DnsQuery, transport: Transport, domain: string, reply: Reply): Uint8Array {
@@ -349,8 +412,8 @@ export class Responder {
   }
 }
 
-function replyWith(records: readonly DnsRecord[]): Reply {
-  return { ...noRecords, answers: records.map((answer) => ({ answer, additionals: [] })) };
+function replyWith(records: readonly DnsRecord[], lease?: Lease): Reply {
+  return { ...noRecords, lease, answers: records.map((answer) => ({ answer, additionals: [] })) };
 }
 
 /** The exact name wins, then the longest prefix such as `web*`; 0 without one. */

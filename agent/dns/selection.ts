@@ -1,9 +1,10 @@
 /** The order of instances in answers. */
 import { createHash } from 'node:crypto';
 import type { Random } from '../../proto/host.ts';
-import type { Instance, Read } from './catalog-reader.ts';
+import type { Instance } from './catalog-reader.ts';
+import type { Read } from './result-cache.ts';
 
-const ordered = new WeakMap<readonly Instance[], readonly Instance[]>();
+const ordered = new WeakMap<readonly Instance[], { seed: string; result: readonly Instance[] }>();
 
 /**
  * Rendezvous hashing: if only a part fits into an answer, each agent selects the same instances every time, and different agents select
@@ -11,14 +12,14 @@ const ordered = new WeakMap<readonly Instance[], readonly Instance[]>();
  */
 export function stableOrder({ items }: Read<Instance>, seed: string): readonly Instance[] {
   const known = ordered.get(items);
-  if (known !== undefined) return known;
+  if (known?.seed === seed) return known.result;
   const hashed = items.map((instance) => ({
     instance,
     hash: createHash('sha1').update(`${seed}\n${instance.node}\n${instance.id}`).digest('base64'),
   }));
   hashed.sort((a, b) => (a.hash < b.hash ? -1 : 1));
   const result = hashed.map(({ instance }) => instance);
-  ordered.set(items, result);
+  ordered.set(items, { seed, result });
   return result;
 }
 

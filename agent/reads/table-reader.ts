@@ -8,9 +8,12 @@ import { type ReadTable, readRights } from '../../proto/acl/read-rights.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { ReadAnswer, ReadOptions, Rpc, RpcCalls } from '../../proto/rpc.ts';
+import type { ReadAnswer, ReadOptions, ReadVersion, Rpc, RpcCalls } from '../../proto/rpc.ts';
 import { withToken } from '../acl/with-token.ts';
+import { catalogRows } from './catalog-rows.ts';
 import { IndexStreams } from './index-streams.ts';
+import { currentVersions } from './versions.ts';
+import { type RowFormat, Views } from './views.ts';
 
 /** Delay after a repeated query whose result has not changed. */
 const repeatMs = 100;
@@ -24,8 +27,10 @@ type Types = {
     : never;
 };
 type Query<Table extends ReadTable> = Types[Table]['query'] & Types[ReadTable]['query'];
-type Rows<Table extends ReadTable> = Types[Table]['rows'];
+type Rows<Table extends ReadTable> = Types[Table]['rows'] & Types[ReadTable]['rows'];
 type Answer<Table extends ReadTable> = ReadAnswer<Rows<Table>>;
+
+const rowFormats: { [Table in ReadTable]: RowFormat<Rows<Table>> } = { catalog: catalogRows };
 
 export interface ReadClient {
   /** Secret of its token; undefined while access control is off. */
@@ -59,27 +64,40 @@ interface SharedCall<Table extends ReadTable> {
 export class TableReader<Table extends ReadTable> {
   readonly #table: ReadTable;
   readonly #host: TableReaderHost;
-  readonly #streams: IndexStreams<Rows<Table>>;
+  readonly #streams: IndexStreams<Query<Table>, Rows<Table>>;
+  readonly #views: Views<Rows<Table>>;
   /** Queries of this turn of the event loop; they are sent at its end. */
   #turn: { readonly end: Promise<void>; readonly calls: Map<string, SharedCall<Table>> } | null = null;
 
   constructor(table: Table, host: TableReaderHost) {
     this.#table = table;
     this.#host = host;
-    this.#streams = new IndexStreams(host);
+    this.#streams = new IndexStreams({
+      clock: host.clock,
+      random: host.random,
+      // Indexes are the same for all tokens, and the anonymous one cannot be deleted.
+      leaderVersions: (queries) =>
+        currentVersions(withToken(host.rpc, ''), table, queries, { mode: 'default', maxStaleMs: null }),
+    });
+    this.#views = new Views(host.clock, rowFormats[table]);
   }
 
-  /** Rejects with the error of the servers, such as NO_LEADER or TOKEN_UNKNOWN. */
-  async query(client: ReadClient, query: Query<Table>, options: ReadOptions): Promise<Answer<Table>> {
-    const shared = this.#call(this.#groupOf(client), client, query, options);
+  /** Rejects with the error of the servers, such as NO_LEADER or TOKEN_UNKNOWN. `earlier` is a result of the same query. */
+  async query(
+    client: ReadClient,
+    query: Query<Table>,
+    options: ReadOptions,
+    earlier?: Answer<Table>,
+  ): Promise<Answer<Table>> {
+    const shared = this.#call(this.#groupOf(client, query), client, query, options, earlier);
     if (shared.token === client.token) return shared.answer;
     try {
       const answer = await shared.answer;
-      if (this.#isFor(client, answer)) return answer;
+      if (this.#isFor(client, query, answer)) return answer;
     } catch (error) {
       if (!isExpected(error) || error.status !== 403) throw error;
     }
-    return this.#call(ownGroup(client), client, query, options).answer;
+    return this.#call(ownGroup(client), client, query, options, earlier).answer;
   }
 
   /** As `query`, but waits while the index is not higher than that of the client, and while the digest is the same as at that index. */
@@ -108,24 +126,28 @@ export class TableReader<Table extends ReadTable> {
       await client.renewAccess();
       // A change with a higher index than the leader's answer was committed during this request, so it may come from a follower.
       const isFresh = sent?.knownLeader && options.mode !== 'consistent' && options.maxStaleMs === null;
-      answer = isFresh && this.#isFor(client, sent) ? sent : await this.query(client, query, options);
+      const key = keyOf(this.#groupOf(client, query), query, options);
+      const isUsable = isFresh && this.#isFor(client, query, sent);
+      const updated = isUsable ? await this.#views.update(key, answer, sent) : undefined;
+      answer = updated ?? (await this.query(client, query, options, answer));
     }
   }
 
   /** With `down_policy: allow`, any secret is unrestricted on this agent. It must not get the answers for other tokens. */
-  #groupOf(client: ReadClient): string {
-    return client.access.isUnrestricted ? ownGroup(client) : readRights(this.#table, client.access);
+  #groupOf(client: ReadClient, query: Query<Table>): string {
+    const service = this.#table === 'catalog' && 'name' in query ? query.name : undefined;
+    return client.access.isUnrestricted ? ownGroup(client) : readRights(this.#table, client.access, service);
   }
 
-  #isFor(client: ReadClient, { rights }: Answer<Table>): boolean {
-    return client.token === undefined || rights === this.#groupOf(client);
+  #isFor(client: ReadClient, query: Query<Table>, { rights }: Answer<Table>): boolean {
+    return client.token === undefined || rights === this.#groupOf(client, query);
   }
 
   #waitForChange(client: ReadClient, query: Query<Table>, after: number, waitMs: number) {
     const rpc = withToken(this.#host.rpc, client.token);
     const open = (signal: AbortSignal) => rpc.stream(`${this.#table}.indexes`, { query, after }, { signal });
-    const key = JSON.stringify(query) + this.#groupOf(client);
-    return this.#streams.waitForChange(key, open, after, waitMs, client.signal);
+    const key = JSON.stringify(query) + this.#groupOf(client, query);
+    return this.#streams.waitForChange(key, query, open, after, waitMs, client.signal);
   }
 
   /** Equal queries of one turn of the event loop share one call. A later query needs its own, or it could miss a change before it. */
@@ -134,15 +156,18 @@ export class TableReader<Table extends ReadTable> {
     { token }: ReadClient,
     query: Query<Table>,
     { mode, maxStaleMs }: ReadOptions,
+    earlier: Answer<Table> | undefined,
   ): SharedCall<Table> {
     const turn = this.#turn ?? this.#startTurn();
-    const key = JSON.stringify([query, mode, maxStaleMs]) + group;
+    const key = keyOf(group, query, { mode, maxStaleMs });
     let call = turn.calls.get(key);
     if (call === undefined) {
       const rpc = withToken(this.#host.rpc, token);
+      const send = (have: ReadVersion | undefined) =>
+        rpc.call(`${this.#table}.query`, { query, mode, maxStaleMs, have });
       call = {
         token,
-        answer: turn.end.then(() => rpc.call(`${this.#table}.query`, { query, mode, maxStaleMs })),
+        answer: turn.end.then(() => this.#views.read(key, send, earlier)),
       };
       turn.calls.set(key, call);
     }
@@ -159,6 +184,11 @@ export class TableReader<Table extends ReadTable> {
     this.#turn = { end, calls: new Map() };
     return this.#turn;
   }
+}
+
+/** Stale reads have views of their own, because a follower cannot update a view that is newer than its state. */
+function keyOf(group: string, query: unknown, { mode, maxStaleMs }: ReadOptions): string {
+  return JSON.stringify([query, mode, maxStaleMs]) + group;
 }
 
 function ownGroup({ token }: ReadClient): string {

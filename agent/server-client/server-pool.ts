@@ -385,6 +385,7 @@ function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['para
     'agent.output',
     'agent.values',
     'catalog.query',
+    'catalog.versions',
     'status',
     'leader.time',
     'journal.deliver',

@@ -12,6 +12,13 @@ export type ReadTable = keyof typeof permissions;
 /** The rights of all tokens from which nothing of a table is hidden, whatever else they may do. */
 export const allRows = 'all';
 
-export function readRights(table: ReadTable, access: Access): string {
-  return permissions[table].every((permission) => access.allowsAll(permission)) ? allRows : access.rightsKey;
+/** The rights of tokens that may read all nodes and the one service that a query names. */
+export const wholeService = 'service';
+
+/** `service`: the exact name of the only service of which the result has rows, if there is one. */
+export function readRights(table: ReadTable, access: Access, service?: string): string {
+  if (permissions[table].every((permission) => access.allowsAll(permission))) return allRows;
+  const isWhole =
+    service !== undefined && access.allowsAll('node:read') && access.allows('service:read', service);
+  return isWhole ? wholeService : access.rightsKey;
 }

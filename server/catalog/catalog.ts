@@ -119,8 +119,8 @@ export class Catalog {
     this.lookups.updateNode(row.name, before, row);
     this.#nodeChanged(row.name, row.modifyIndex);
     for (const name of this.#serviceNamesOf(row.name)) {
-      this.indexes.change(topicOf('instances', name), row.modifyIndex);
-      this.indexes.change(topicOf('health', name), row.modifyIndex);
+      this.indexes.change(topicOf('instances', name), row.modifyIndex, true, row.name);
+      this.indexes.change(topicOf('health', name), row.modifyIndex, true, row.name);
     }
   }
 
@@ -190,7 +190,7 @@ export class Catalog {
 
   #nodeChanged(name: string, index: number): void {
     this.#changedNodes.add(name);
-    this.indexes.change('nodes', index);
+    this.indexes.change('nodes', index, true, name);
     this.indexes.change(topicOf('node', name), index, this.#nodes.has(name));
   }
 
@@ -207,25 +207,28 @@ export class Catalog {
     this.#changedNodes.add(node);
     this.indexes.change('services', index);
     this.indexes.change(topicOf('node', node), index, this.#nodes.has(node));
-    this.indexes.change(topicOf('instances', name), index, exists);
-    this.indexes.change(topicOf('health', name), index, exists);
+    // The first instance can replace all rows: until then, queries may have found a service whose name differs in case.
+    const key = this.lookups.serviceName.nodes(name).size > 1 ? node : undefined;
+    this.indexes.change(topicOf('instances', name), index, exists, key);
+    this.indexes.change(topicOf('health', name), index, exists, key);
     if (!exists) this.indexes.change(topicOf('serviceChecks', name), index, false);
   }
 
   #checkChanged({ node, serviceName, status }: CheckRow, index: number): void {
     const row = this.#nodes.get(node);
     this.#changedNodes.add(node);
-    this.indexes.change('checks', index);
-    this.indexes.change(statusTopic(status), index);
+    this.indexes.change('checks', index, true, node);
+    this.indexes.change(statusTopic(status), index, true, node);
     this.indexes.change(topicOf('nodeChecks', node), index, row !== undefined);
     // A node that left is listed only while it has checks.
     if (row?.state === 'left') this.#nodeChanged(node, index);
     if (serviceName !== '') {
       const exists = this.#hasService(serviceName);
-      this.indexes.change(topicOf('serviceChecks', serviceName), index, exists);
-      this.indexes.change(topicOf('health', serviceName), index, exists);
+      this.indexes.change(topicOf('serviceChecks', serviceName), index, exists, node);
+      this.indexes.change(topicOf('health', serviceName), index, exists, node);
     } else {
-      for (const name of this.#serviceNamesOf(node)) this.indexes.change(topicOf('health', name), index);
+      for (const name of this.#serviceNamesOf(node))
+        this.indexes.change(topicOf('health', name), index, true, node);
     }
   }
 

@@ -4,6 +4,8 @@
  * blocking query for them returns.
  */
 
+import { RecentChanges } from './recent-changes.ts';
+
 /** Removed topics that keep their own index. Older ones share one, which is at least as high. */
 const removedMax = 10_000;
 
@@ -15,6 +17,7 @@ export class Indexes {
   #floor = 0;
   #changed = new Set<string>();
   #allChanged = false;
+  readonly #recent = new RecentChanges();
 
   get floor(): number {
     return this.#floor;
@@ -25,8 +28,20 @@ export class Indexes {
     return this.#indexes.get(topic) ?? this.#floor;
   }
 
-  /** `exists`: whether the topic still has rows. */
-  change(topic: string, index: number, exists = true): void {
+  /** Sorted keys whose rows in these topics have changed after this index. Null if that is not known. */
+  keysChangedAfter(topics: readonly string[], index: number): string[] | null {
+    const keys = new Set<string>();
+    for (const topic of topics) {
+      const changed = this.of(topic) > index ? this.#recent.keysAfter(topic, index) : [];
+      if (changed === null) return null;
+      for (const key of changed) keys.add(key);
+    }
+    return [...keys].sort();
+  }
+
+  /** `exists`: whether the topic still has rows. `key`: only the rows of this key have changed; in the catalog, of this node. */
+  change(topic: string, index: number, exists = true, key?: string): void {
+    this.#recent.add(topic, this.of(topic), exists ? key : undefined);
     this.#changed.add(topic);
     this.#removed.delete(topic);
     // Removed topics are listed in the order of their removal, also in a snapshot.
@@ -50,6 +65,7 @@ export class Indexes {
   changeAll(index: number): void {
     this.#indexes.clear();
     this.#removed.clear();
+    this.#recent.clear();
     this.#floor = index;
     this.#allChanged = true;
   }

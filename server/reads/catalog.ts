@@ -8,6 +8,15 @@ import type { Catalog } from '../catalog/catalog.ts';
 import { nodesOf, rowsOfNodes, selectRows, topicsOf } from '../catalog/query.ts';
 import type { Read } from './read.ts';
 
+const listsByNode = new Set<CatalogQuery['of']>([
+  'nodes',
+  'checks',
+  'checksInState',
+  'service',
+  'instances',
+  'serviceChecks',
+]);
+
 export const catalogRead: Read<CatalogQuery, CatalogRows> = {
   table: 'catalog',
   topics: ({ catalog }, query) => topicsOf(catalog, query),
@@ -19,6 +28,18 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
   hidesRows: ({ catalog }, query, access) => query.select !== undefined && hidesRows(catalog, query, access),
   select: applySelection,
   count,
+  onlyService: ({ catalog }, query) =>
+    'name' in query && catalog.findServiceName(query.name) === query.name ? query.name : undefined,
+  rowsOfKeys: ({ catalog }, query, access, nodes) => {
+    if (!listsByNode.has(query.of)) return null;
+    // The names of the nodes would show where a hidden service runs.
+    const services = 'name' in query ? [query.name, catalog.findServiceName(query.name)] : [];
+    if (!services.every((name) => access.allows('service:read', name))) return null;
+    return {
+      rows: rowsOfNodes(catalog, query, nodes),
+      keys: nodes.filter((name) => access.allows('node:read', name)),
+    };
+  },
 };
 
 function count({ nodes, services, checks, serviceNames = [] }: CatalogRows): number {

@@ -2,7 +2,7 @@
 import type { Access } from '../../proto/acl/access.ts';
 import { allRows, type ReadTable, readRights } from '../../proto/acl/read-rights.ts';
 import { ExpectedError } from '../../proto/errors.ts';
-import type { ReadAnswer } from '../../proto/rpc.ts';
+import type { ReadAnswer, ReadVersion } from '../../proto/rpc.ts';
 import type { SliceClock, Work } from '../../proto/slices/scheduler.ts';
 import type { State } from '../fsm/state.ts';
 
@@ -19,6 +19,18 @@ export interface Read<Query, Rows> {
   /** Keeps the readable rows that match the client's conditions, which can take long. It gets no state either. */
   select?(query: Query, rows: Rows): Work<Rows>;
   count(rows: Rows): number;
+  /** See `readRights`. */
+  onlyService?(state: State, query: Query): string | undefined;
+  /**
+   * As `rows`, for these sorted keys only, and those of the keys that the token may know. Null unless the result of this query consists
+   * of independent parts in the order of their keys. Default: views get whole results.
+   */
+  rowsOfKeys?(
+    state: State,
+    query: Query,
+    access: Access,
+    keys: readonly string[],
+  ): { rows: Rows; keys: readonly string[] } | null;
 }
 
 /** Index of the last change of the result, at least 1. */
@@ -27,19 +39,62 @@ export function indexOf<Query, Rows>(read: Read<Query, Rows>, state: State, quer
   return Math.max(1, ...read.topics(state, query).map((topic) => indexes.of(topic)));
 }
 
-/** The result of a query for one token, before `selectedRows`. */
+/** A recovery, which can lose entries and use their indexes again, leaves a gap in the event log. */
+export function epochOf({ events }: State): string {
+  return `${events.logId} ${events.gaps.at(-1)?.to ?? 0}`;
+}
+
+export function versionOf<Query, Rows>(
+  read: Read<Query, Rows>,
+  state: State,
+  query: Query,
+  access: Access,
+): ReadVersion {
+  const rights = readRights(read.table, access, read.onlyService?.(state, query));
+  return { epoch: epochOf(state), index: indexOf(read, state, query), rights };
+}
+
+export type Result<Rows> = ReadVersion & Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered' | 'changes'>;
+
+/** What has changed in a result after this index, before `selectedRows`. Null if this server cannot tell. */
+export function changesOf<Query, Rows>(
+  read: Read<Query, Rows>,
+  state: State,
+  query: Query,
+  access: Access,
+  after: number,
+): Result<Rows> | null {
+  const { epoch, index, rights } = versionOf(read, state, query, access);
+  if (index < after) return null;
+  const keys = state.catalog.indexes.keysChangedAfter(read.topics(state, query), after);
+  const found = keys && read.rowsOfKeys?.(state, query, access, keys);
+  if (!found) return null;
+  const { rows, isFiltered } = read.filter(access, query, found.rows);
+  return { rows, isFiltered, epoch, index, rights, changes: { after, keys: found.keys } };
+}
+
+/** The result of a query for one token, before `selectedRows`. Only its changes if the caller has a version to which they apply. */
 export function resultOf<Query, Rows>(
   read: Read<Query, Rows>,
   state: State,
   query: Query,
   access: Access,
-): Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered' | 'rights' | 'index'> {
-  const rights = readRights(read.table, access);
+  have?: ReadVersion,
+): Result<Rows> {
+  const { epoch, index, rights } = versionOf(read, state, query, access);
+  const isComparable = have?.epoch === epoch && have.rights === rights;
+  const changes = isComparable ? changesOf(read, state, query, access, have.index) : null;
+  if (changes !== null) return changes;
   const found = read.rows(state, query, access);
-  const index = indexOf(read, state, query);
-  if (rights === allRows) return { rows: found, isFiltered: false, rights, index };
+  if (rights === allRows) return { rows: found, isFiltered: false, epoch, index, rights };
   const { rows, isFiltered } = read.filter(access, query, found);
-  return { rows, isFiltered: isFiltered || read.hidesRows?.(state, query, access) === true, rights, index };
+  return {
+    rows,
+    isFiltered: isFiltered || read.hidesRows?.(state, query, access) === true,
+    epoch,
+    index,
+    rights,
+  };
 }
 
 /** CPU time for the conditions of one query. */

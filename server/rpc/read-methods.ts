@@ -1,19 +1,25 @@
-/** `TABLE.query` and `TABLE.indexes` for any table. Both return only what the token of the call may read at that moment. */
+/** `TABLE.query`, `TABLE.versions` and `TABLE.indexes` for any table. They return only what the token of the call may read at that moment. */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { IndexChange, ReadAnswer, ReadOptions } from '../../proto/rpc.ts';
-import { runSliced } from '../../proto/slices/scheduler.ts';
+import type { IndexChange, ReadAnswer, ReadOptions, ReadVersion, ReadVersions } from '../../proto/rpc.ts';
+import { runSliced, runStep, type Work } from '../../proto/slices/scheduler.ts';
 import { holdMs } from '../consensus/forward-to-leader.ts';
 import { onLeaderLost } from '../consensus/leader-loss.ts';
-import { type Read, resultOf, selectedRows } from '../reads/read.ts';
+import {
+  changesOf,
+  epochOf,
+  type Read,
+  type Result,
+  resultOf,
+  selectedRows,
+  versionOf,
+} from '../reads/read.ts';
 import type { CallDefinition, MethodRequest, StreamDefinition } from './method.ts';
 import { untilStopped } from './methods/context.ts';
 
-/** Results up to this size are sent with their index, which saves two round trips. Agents fetch larger ones only if a client waits. */
+/** Changes and results up to this size are sent with their index, which saves two round trips. Agents fetch larger ones only if a client waits. */
 const streamedRowsMax = 200;
 
-export function queryMethod<Query, Rows>(
-  read: Read<Query, Rows>,
-): CallDefinition<ReadOptions & { query: Query }, ReadAnswer<Rows>> {
+function byReadMode<Params extends ReadOptions>(): Omit<CallDefinition<Params, unknown>, 'handle'> {
   return {
     access: 'filtered',
     runsOn: ({ mode, maxStaleMs }, request) => {
@@ -24,7 +30,45 @@ export function queryMethod<Query, Rows>(
     readBarrier: ({ mode }) => (mode === 'consistent' ? 'consistent' : 'default'),
     // A stale read that was too old here must not be answered by a server that has lost its leadership.
     paramsForLeader: (params) => (params.mode === 'stale' ? { ...params, mode: 'default' } : params),
-    handle: ({ query }, request) => answerOf(read, query, request),
+  };
+}
+
+export function queryMethod<Query, Rows>(
+  read: Read<Query, Rows>,
+): CallDefinition<ReadOptions & { query: Query; have?: ReadVersion | undefined }, ReadAnswer<Rows>> {
+  return {
+    ...byReadMode(),
+    handle: ({ query, have }, request) => {
+      const result = resultOf(read, request.consensus.fsm.state, query, request.caller.access(), have);
+      return answerOf(read, query, result, request);
+    },
+  };
+}
+
+export function versionsMethod<Query, Rows>(
+  read: Read<Query, Rows>,
+): CallDefinition<ReadOptions & { queries: Query[] }, ReadVersions> {
+  return {
+    ...byReadMode(),
+    async handle({ queries }, { consensus: { fsm, raftNode }, caller, context }) {
+      const access = caller.access();
+      function* work(): Work<ReadVersions['versions']> {
+        const versions: Array<[number, string]> = [];
+        for (const query of queries) {
+          const { index, rights } = versionOf(read, fsm.state, query, access);
+          versions.push([index, rights]);
+          // The topics can depend on a filter, which must be parsed.
+          yield;
+        }
+        return versions;
+      }
+      return {
+        versions: await runSliced(context.clock, work()),
+        epoch: epochOf(fsm.state),
+        knownLeader: raftNode.softState.leader !== null,
+        lastContactMs: Math.round(raftNode.lastContactMs),
+      };
+    },
   };
 }
 
@@ -44,11 +88,24 @@ export function indexesMethod<Query, Rows>(
           stopWatching = onLeaderLost(raftNode, context.clock, holdMs, () => ended.abort());
           return indexNotifier.indexes(read, query, after, ended.signal);
         });
-        let isSmall = true;
-        for await (const change of changes) {
-          const answer: ReadAnswer<Rows> | null = isSmall ? await answerOf(read, query, request) : null;
-          isSmall = answer !== null && read.count(answer.rows) <= streamedRowsMax;
-          yield answer !== null && isSmall ? { index: answer.index, answer } : change;
+        let last = after;
+        let isResultSmall = true;
+        const nextAnswer = () => {
+          const { state } = request.consensus.fsm;
+          const access = request.caller.access();
+          const result =
+            changesOf(read, state, query, access, last) ??
+            (isResultSmall ? resultOf(read, state, query, access) : null);
+          return result && answerOf(read, query, result, request);
+        };
+        for await (const { index } of changes) {
+          // The previous answer was made later than its change, and included this one.
+          if (index <= last) continue;
+          const answer = await runStep(context.clock, nextAnswer);
+          const isSmall = answer !== null && read.count(answer.rows) <= streamedRowsMax;
+          if (answer?.changes === undefined) isResultSmall = isSmall;
+          last = answer?.index ?? index;
+          yield isSmall ? { index: last, answer } : { index: last };
         }
       } finally {
         stopWatching();
@@ -58,10 +115,12 @@ export function indexesMethod<Query, Rows>(
   };
 }
 
+/** Call this in the step that has made `result`, so that the offset belongs to its rows. */
 async function answerOf<Query, Rows>(
   read: Read<Query, Rows>,
   query: Query,
-  { consensus, caller, context: { clock } }: MethodRequest,
+  result: Result<Rows>,
+  { consensus, context: { clock } }: MethodRequest,
 ): Promise<ReadAnswer<Rows>> {
   const { fsm, raftNode } = consensus;
   const answer = {
@@ -69,7 +128,7 @@ async function answerOf<Query, Rows>(
     logId: fsm.state.events.logId,
     knownLeader: raftNode.softState.leader !== null,
     lastContactMs: Math.round(raftNode.lastContactMs),
-    ...resultOf(read, fsm.state, query, caller.access()),
+    ...result,
   };
   answer.rows = await runSliced(clock, selectedRows(read, query, answer.rows, clock));
   return answer;

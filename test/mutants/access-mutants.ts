@@ -96,6 +96,14 @@ const reads: readonly Mutant[] = [
     to: 'false',
   },
   {
+    name: 'changes-for-other-rights',
+    bug: 'a view is updated although its token has other rights now',
+    test: 'test/agent/reads/views-property.test.ts',
+    file: 'server/reads/read.ts',
+    from: ' && have.rights === rights',
+    to: '',
+  },
+  {
     name: 'cursor-without-right',
     bug: 'reading events creates a cursor without the right to it',
     test: 'test/server/reads/access.test.ts',
@@ -124,7 +132,7 @@ const reads: readonly Mutant[] = [
     bug: 'a shared answer is used although its token has other rights now',
     test: 'test/agent/reads/table-reader.test.ts',
     file: 'agent/reads/table-reader.ts',
-    from: 'rights === this.#groupOf(client)',
+    from: 'rights === this.#groupOf(client, query)',
     to: 'true',
   },
   {

@@ -3,7 +3,7 @@
  * has the offset of the last event that its rows include: a client that follows the event log from there misses nothing.
  */
 import { anonymousId } from '../../../proto/acl/access.ts';
-import { allRows } from '../../../proto/acl/read-rights.ts';
+import { allRows, wholeService } from '../../../proto/acl/read-rights.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock, Random } from '../../../proto/host.ts';
 import type {
@@ -101,8 +101,8 @@ export class CatalogReader {
     throw error500('No path to datacenter', 'NOT_FOUND');
   }
 
-  #versionOf({ logId, index }: CatalogAnswer): string {
-    return `${logId} ${index} ${this.#context.config().pendingStatus}`;
+  #versionOf({ epoch, index }: CatalogAnswer): string {
+    return `${epoch} ${index} ${this.#context.config().pendingStatus}`;
   }
 }
 
@@ -119,7 +119,7 @@ const cachedParams: ReadonlySet<string> = new Set([...readParams, ...selectionPa
 function showsPart(request: ApiRequest, query: CatalogQuery, { rights }: CatalogAnswer): boolean {
   if (selectionParams.some((name) => request.has(name))) return true;
   // Some clients take a new index of `catalog/services` as the sign that any instance has changed.
-  return query.of !== 'serviceNames' && rights !== allRows;
+  return query.of !== 'serviceNames' && rights !== allRows && rights !== wholeService;
 }
 
 function isEmpty({ nodes, services, checks, serviceNames = [] }: CatalogRows): boolean {

@@ -79,6 +79,7 @@ export const catalogRpc = {
     nodes: Record<NodeRow['state'], readonly string[]>;
     checks: ReadonlyArray<readonly [status: string, count: number]>;
   }>(),
+  'catalog.versions': read.versions,
   /**
    * Writes for external nodes (`catalog.register`, `catalog.deregister`) and operator commands (`node.left`,
    * `node.reap`).

@@ -1,4 +1,4 @@
-/** The two methods of a table that has blocking queries: `TABLE.query` and `TABLE.indexes`. */
+/** The methods of a table that has blocking queries: `TABLE.query`, `TABLE.indexes` and `TABLE.versions`. */
 import { z } from 'zod';
 import { call, stream } from './wire.ts';
 
@@ -20,6 +20,10 @@ export interface ReadMetadata {
   readonly lastContactMs: number;
 }
 
+const readVersion = z.object({ epoch: z.string(), index: z.int().nonnegative(), rights: z.string() });
+/** Results of one query are equal if these fields of their answers are. */
+export type ReadVersion = Readonly<z.infer<typeof readVersion>>;
+
 export interface ReadAnswer<Rows> extends ReadMetadata {
   /** Only what the token of the call may read. */
   readonly rows: Rows;
@@ -27,6 +31,18 @@ export interface ReadAnswer<Rows> extends ReadMetadata {
   readonly isFiltered: boolean;
   /** Tokens for which this text is equal get equal rows (`readRights`). */
   readonly rights: string;
+  /** Indexes are comparable only within an epoch: a recovery from quorum loss uses some again. */
+  readonly epoch: string;
+  /**
+   * If present, `rows` and `isFiltered` cover only these sorted keys (node names in the catalog). The rows of all other keys are as at
+   * the index `after`.
+   */
+  readonly changes?: { readonly after: number; readonly keys: readonly string[] };
+}
+
+export interface ReadVersions extends Pick<ReadAnswer<unknown>, 'epoch' | 'knownLeader' | 'lastContactMs'> {
+  /** In the order of the queries. */
+  readonly versions: ReadonlyArray<readonly [index: number, rights: string]>;
 }
 
 export interface ReadOptions {
@@ -37,13 +53,17 @@ export interface ReadOptions {
 
 export interface IndexChange<Rows> {
   readonly index: number;
-  /** The new result, if it is small. */
+  /** The changes since the previous item, or the new result, if that is small. */
   readonly answer?: ReadAnswer<Rows>;
 }
 
 export function readWire<Query, Rows>(query: z.ZodType<Query>) {
-  const params = z.object({ query, mode: readMode, maxStaleMs: z.number().nonnegative().nullable() });
+  const options = z.object({ mode: readMode, maxStaleMs: z.number().nonnegative().nullable() });
+  const params = options.extend({ query, have: readVersion.optional() });
   return {
+    /** What `query` would say about each result, without the rows. */
+    versions: call(z.compile(options.extend({ queries: z.array(query).max(500) }))).returns<ReadVersions>(),
+    /** With `have`, the version of a result that the caller has, the answer may have only the `changes`. */
     query: call(z.compile(params)).returns<ReadAnswer<Rows>>(),
     /**
      * Returns the index of the result whenever it is higher than `after` and than all indexes before. Ends with NO_LEADER when the

@@ -3,7 +3,7 @@ import { metricsOf } from '../../catalog/metrics.ts';
 import { refuseReservedWrite } from '../../catalog/reserved-writes.ts';
 import { catalogRead } from '../../reads/catalog.ts';
 import { defineMethods } from '../method.ts';
-import { indexesMethod, queryMethod } from '../read-methods.ts';
+import { indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';
 import { limitedToRights, requireWrite } from './catalog-access.ts';
 
 /** Maximum bytes of one registration, as Consul's limit for a value. */
@@ -18,6 +18,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
     idempotency: 'read',
     handle: (_, { consensus }) => metricsOf(consensus.fsm.state.catalog),
   },
+  'catalog.versions': versionsMethod(catalogRead),
   'catalog.write': {
     access: requireWrite,
     runsOn: 'leader',

@@ -5,9 +5,12 @@ import { loadConfig } from '../../../agent/config/load.ts';
 import type { Transport } from '../../../agent/dns/message.ts';
 import { type DnsContext, Responder } from '../../../agent/dns/responder.ts';
 import type { Member } from '../../../agent/gossip/membership.ts';
+import { fullAccess } from '../../../proto/acl/access.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
+import { catalogRead } from '../../../server/reads/catalog.ts';
+import { resultOf } from '../../../server/reads/read.ts';
 import { FsmHarness, serviceOf } from '../../server/fsm-harness.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
@@ -31,6 +34,7 @@ interface Registered extends Partial<OwnService> {
 }
 
 type Query = RpcCalls['catalog.query'];
+type Versions = RpcCalls['catalog.versions'];
 
 export class DnsHarness {
   readonly clock = new VirtualClock();
@@ -38,9 +42,10 @@ export class DnsHarness {
   readonly members: Member[] = [];
   readonly bugs: unknown[] = [];
   readonly queries: Query['params'][] = [];
+  access = fullAccess;
   /** Replaces the answer of the servers. */
-  callServers: (params: Query['params']) => Promise<Query['answer']> = async ({ query }) => ({
-    ...this.fsmHarness.query(query),
+  callServers: (params: Query['params']) => Promise<Query['answer']> = async ({ query, have }) => ({
+    ...resultOf(catalogRead, this.fsmHarness.fsm.state, query, this.access, have),
     ...{ offset: 0, logId: '', knownLeader: true, lastContactMs: 0 },
   });
   readonly context: DnsContext;
@@ -50,7 +55,8 @@ export class DnsHarness {
   private constructor(config: AgentConfig) {
     this.#config = config;
     const rpc = {
-      call: (_method: string, params: Query['params']) => {
+      call: (method: string, params: Query['params'] & Versions['params']) => {
+        if (method === 'catalog.versions') return this.#versions(params);
         this.queries.push(params);
         return this.callServers(params);
       },
@@ -74,6 +80,11 @@ export class DnsHarness {
     const harness = new DnsHarness(config!);
     harness.configure({ dns: { ...config!.dns, ...dns } });
     return harness;
+  }
+
+  async #versions({ queries, ...options }: Versions['params']): Promise<Versions['answer']> {
+    const answers = await Promise.all(queries.map((query) => this.callServers({ query, ...options })));
+    return { ...answers[0]!, versions: answers.map(({ index, rights }) => [index, rights]) };
   }
 
   get config(): AgentConfig {

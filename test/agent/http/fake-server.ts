@@ -24,7 +24,7 @@ import { Fsm } from '../../../server/fsm/fsm.ts';
 import { gapAt } from '../../../server/fsm/offset-gaps.ts';
 import { catalogRead } from '../../../server/reads/catalog.ts';
 import { IndexNotifier } from '../../../server/reads/index-notifier.ts';
-import { resultOf } from '../../../server/reads/read.ts';
+import { epochOf, resultOf, versionOf } from '../../../server/reads/read.ts';
 import { realClock } from './real-clock.ts';
 
 export class FakeServer implements Rpc {
@@ -167,12 +167,19 @@ export class FakeServer implements Rpc {
       case 'catalog.query': {
         const calls = params as RpcCalls['catalog.query']['params'];
         this.queries.push(calls);
-        const result = resultOf(catalogRead, this.#fsm.state, calls.query, this.access);
+        const result = resultOf(catalogRead, this.#fsm.state, calls.query, this.access, calls.have);
         const rows = runAtOnce(applySelection(calls.query, result.rows));
         return { ...this.#standing(result.index), ...result, rows };
       }
       case 'catalog.metrics':
         return metricsOf(this.#fsm.state.catalog);
+      case 'catalog.versions': {
+        const { state } = this.#fsm;
+        const versions = (params as RpcCalls['catalog.versions']['params']).queries
+          .map((query) => versionOf(catalogRead, state, query, this.access))
+          .map(({ index, rights }) => [index, rights]);
+        return { ...this.#standing(0), epoch: epochOf(state), versions };
+      }
       case 'catalog.write': {
         const write = params as RpcCalls['catalog.write']['params'];
         this.writes.push(write);

@@ -4,6 +4,7 @@ import { aliasChecksFromCatalog } from '../../../agent/local/alias-checks.ts';
 import type { ExpectedError } from '../../../proto/errors.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import type { CatalogQuery, ReadMode, Rpc } from '../../../proto/rpc.ts';
+import { serviceOf } from '../fsm-harness.ts';
 import { allButPayroll, readAll, readNodes, readServices, startAclCluster } from './acl-cluster.ts';
 
 const queries: readonly CatalogQuery[] = [
@@ -159,4 +160,50 @@ test('a forwarded query is selected after access control, and an invalid filter 
   expect((await read(full, 'payroll in Output')).match(/output of \w+/g)).toEqual(['output of payroll']);
   expect(await read(await createToken('limited', allButPayroll), 'payroll in Output')).not.toContain('db-1');
   await expect(read(full, 'Nme == x')).rejects.toThrow('Selector "Nme" is not valid');
+});
+
+test('changes name no hidden node, and no node of a hidden service', async () => {
+  const { leader, wait, createToken, register } = await startAclCluster();
+  const service = { name: 'payroll', id: 'second' };
+  const node = {
+    name: 'db-2',
+    id: '',
+    address: '192.0.2.3',
+    datacenter: 'dc1',
+    taggedAddresses: null,
+    meta: null,
+    skipUpdate: false,
+  };
+  await wait(
+    leader.consensus.raftNode.propose({
+      kind: 'catalog.register',
+      v: 1,
+      node,
+      service: serviceOf(service.id, service),
+      checks: [],
+    }),
+  );
+  const params = { query: { of: 'service', name: 'payroll' }, mode: 'default', maxStaleMs: null } as const;
+  const named: boolean[] = [];
+  for (const [token, rules] of Object.entries({ readAll, readServices, allButPayroll })) {
+    const rpc = await createToken(token, rules);
+    const have = await wait(rpc.call('catalog.query', params));
+    await register('payroll', token);
+    named.push(JSON.stringify(await wait(rpc.call('catalog.query', { ...params, have }))).includes('db-1'));
+  }
+  expect(named).toEqual([true, false, false]);
+});
+
+test('tokens with different policies may share the result of a service, unless its name differs in case', async () => {
+  const { wait, createToken } = await startAclCluster();
+  const tokens = [
+    await createToken('a', allButPayroll),
+    await createToken('b', `${readAll}service "other" { policy = "deny" }`),
+  ];
+  const groups = async (name: string) => {
+    const params = { query: { of: 'service', name }, mode: 'stale', maxStaleMs: null } as const;
+    const answers = await wait(Promise.all(tokens.map((rpc) => rpc.call('catalog.query', params))));
+    return new Set(answers.map(({ rights }) => rights)).size;
+  };
+  expect([await groups('shop'), await groups('payroll'), await groups('Payroll')]).toEqual([1, 2, 2]);
 });

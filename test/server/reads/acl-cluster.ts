@@ -112,6 +112,7 @@ export async function startAclCluster() {
   await register('shop', 'passing');
   await register('payroll', 'critical');
   return {
+    cluster,
     clock: cluster.clock,
     leader,
     rpc,

@@ -81,6 +81,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'catalog.indexes': [validTokens, { query: { of: 'nodes' }, after: 0 }],
   'catalog.metrics': [servers, {}],
   'catalog.query': [validTokens, { query: { of: 'nodes' }, mode: 'default', maxStaleMs: null }],
+  'catalog.versions': [validTokens, { queries: [{ of: 'nodes' }], mode: 'default', maxStaleMs: null }],
   'catalog.write': [ownNode, { body: deregister, idempotencyKey: null }],
   'cursor.acknowledge': [managers, { name: 'pager', offset: 0 }],
   'cursor.list': [validTokens, {}],

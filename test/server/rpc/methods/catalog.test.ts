@@ -56,7 +56,7 @@ test('every server reports new indexes; a server without a leader ends the strea
 
 test.each([
   { what: 'a small result from the index stream', params: '', nodes: 1, calls: 1 },
-  { what: 'a large result from another query', params: '', nodes: 200, calls: 2 },
+  { what: 'the changes of a large result from the index stream', params: '', nodes: 200, calls: 1 },
   { what: 'a consistent result from another query', params: '&consistent', nodes: 1, calls: 2 },
 ])('a blocking query at a follower gets $what', async ({ params, nodes, calls }) => {
   const cluster = new TestCluster('answers');

@@ -1,0 +1,46 @@
+/** Changes of the catalog replace all rows that a result has of a node. */
+import type { CatalogRows } from '../../proto/rpc.ts';
+import type { RowFormat } from './views.ts';
+
+export const catalogRows: RowFormat<CatalogRows> = {
+  count: ({ nodes, services, checks }) => nodes.length + services.length + checks.length,
+  replace(rows, keys, added) {
+    const removed: unknown[] = [];
+    const nodes = replaceSorted(rows.nodes, keys, added.nodes, ({ name }) => name, removed);
+    const services = replaceSorted(rows.services, keys, added.services, ({ node }) => node, removed);
+    const checks = replaceSorted(rows.checks, keys, added.checks, ({ node }) => node, removed);
+    return { rows: { nodes, services, checks }, removed };
+  },
+  list: ({ nodes, services, checks }) => [...nodes, ...services, ...checks],
+};
+
+/** All three lists are sorted by key. Appends the replaced rows to `removed`. */
+function replaceSorted<Row>(
+  rows: readonly Row[],
+  keys: readonly string[],
+  added: readonly Row[],
+  keyOf: (row: Row) => string,
+  removed: unknown[],
+): Row[] {
+  const result: Row[] = [];
+  let at = 0;
+  let addedAt = 0;
+  for (const key of keys) {
+    const start = firstNotBefore(rows, key, keyOf);
+    while (at < start) result.push(rows[at++]!);
+    while (at < rows.length && keyOf(rows[at]!) === key) removed.push(rows[at++]);
+    while (addedAt < added.length && keyOf(added[addedAt]!) === key) result.push(added[addedAt++]!);
+  }
+  return result.concat(rows.slice(at));
+}
+
+function firstNotBefore<Row>(rows: readonly Row[], key: string, keyOf: (row: Row) => string): number {
+  let low = 0;
+  let high = rows.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (keyOf(rows[middle]!) < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
