@@ -7,7 +7,7 @@ import type { PingResult } from '../../../proto/schema/member-report.ts';
 import type { GossipCore } from '../gossip-core.ts';
 
 /** Leaves some of the outgoing streams to gossip. */
-const openMax = 208;
+export const openMax = 208;
 /** UDP packets of one ping, so that packet loss does not look like a failure. */
 const packets = 10;
 const timeoutMsMax = 6_000;

@@ -13,6 +13,11 @@ process.once('exit', () => {
 });
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
 
+export function endWithBenchmark(child: ChildProcess): void {
+  running.add(child);
+  child.once('exit', () => running.delete(child));
+}
+
 /** A new folder that is removed when the benchmark ends, after its programs. */
 export function temporaryFolder(parent = tmpdir()): string {
   const folder = mkdtempSync(join(parent, 'rollcall-bench-'));
@@ -29,8 +34,7 @@ export class Program {
   constructor(command: string, args: readonly string[]) {
     this.#child = spawn(command, args, { stdio: ['ignore', 'ignore', 'inherit'] });
     this.startAgain = () => new Program(command, args);
-    running.add(this.#child);
-    this.#child.once('exit', () => running.delete(this.#child));
+    endWithBenchmark(this.#child);
     this.#child.on('error', (error) => {
       this.#failure = error;
     });
