@@ -1,9 +1,12 @@
-/** Splits long computations for clients into slices, so that Raft, gossip and checks can run in between. */
+/** Slices for loops that also await other things. Plain computations use `runSliced`, whose budget these share. */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
+import { countTime, isBudgetUsed } from '../slices/scheduler.ts';
 
 /** Length of a slice. Raft heartbeats are 100 ms apart. */
 const sliceMsMax = 10;
+/** Length of the first slice in a busy turn, in which hundreds may begin. Enough for the newest events of a subscriber. */
+const firstSliceMs = 0.25;
 
 /** Only one computation runs a slice per turn of the event loop. */
 let lastTurn: Promise<void> = Promise.resolve();
@@ -23,7 +26,9 @@ export class TimeSlices {
   run<Result>(part: () => Result): Result {
     const beganMs = this.#clock.nowMs();
     const result = part();
-    this.#sliceMs += this.#clock.nowMs() - beganMs;
+    const usedMs = this.#clock.nowMs() - beganMs;
+    this.#sliceMs += usedMs;
+    countTime(usedMs);
     return result;
   }
 
@@ -32,7 +37,7 @@ export class TimeSlices {
    * together exceed the limit.
    */
   next(): Promise<void> | undefined {
-    if (this.#sliceMs < sliceMsMax) return undefined;
+    if (this.#sliceMs < (this.#totalMs === 0 && isBudgetUsed() ? firstSliceMs : sliceMsMax)) return undefined;
     this.#totalMs += this.#sliceMs;
     this.#sliceMs = 0;
     if (this.#totalMs > this.#totalMsMax) {

@@ -11,8 +11,8 @@ export type SliceClock = Pick<Clock, 'nowMs'>;
 
 /** Per turn, for new work and again for paused work. A write needs several turns on each server. */
 export const sliceMs = 3;
-/** Shorter than the time for which a follower waits for the leader's answer. */
-export const readWaitMsMax = 5_000;
+/** Before a read starts, and again between its slices. Both together are shorter than a follower waits for the leader's answer. */
+export const readWaitMsMax = 3_000;
 export const readsWaitingMax = 16_384;
 
 /** Runs until the budget is used. Returns true when the work has ended. */
@@ -20,7 +20,9 @@ type Job = () => boolean;
 
 /** New work has its own queue, so that a small read does not wait for the end of large ones. */
 const newJobs: Job[] = [];
+/** Oldest first. */
 const pausedJobs: Job[] = [];
+let slicesOfPaused = 0;
 let usedMs = 0;
 let isTurnScheduled = false;
 
@@ -66,6 +68,16 @@ export function startRead<Result>(clock: SliceClock, read: () => Result): Promis
   });
 }
 
+/** Computes each item of a generator as one step, when it is read. */
+export async function* iterateSliced<Item>(clock: SliceClock, items: Iterable<Item>): AsyncGenerator<Item> {
+  const iterator = items[Symbol.iterator]();
+  for (;;) {
+    const next = await runStep(clock, () => iterator.next());
+    if (next.done) return;
+    yield next.value;
+  }
+}
+
 /** Runs all steps without a pause, for input that is known to be small. */
 export function runAtOnce<Result>(work: Work<Result>): Result {
   for (;;) {
@@ -94,15 +106,25 @@ function scheduleTurn(): void {
   isTurnScheduled = true;
   setImmediate(() => {
     isTurnScheduled = false;
-    runJobs(pausedJobs);
-    runJobs(newJobs);
+    runPausedJobs();
+    runNewJobs();
   });
 }
 
-function runJobs(queue: Job[]): void {
+/** Every second slice goes to the oldest job. With equal shares, none would end in time under overload. */
+function runPausedJobs(): void {
   usedMs = 0;
-  while (queue.length > 0 && !isBudgetUsed()) {
-    const job = queue.shift()!;
+  while (pausedJobs.length > 0 && !isBudgetUsed()) {
+    slicesOfPaused += 1;
+    const at = slicesOfPaused % 2 === 1 ? 0 : (slicesOfPaused / 2) % pausedJobs.length;
+    if (pausedJobs[at]!()) pausedJobs.splice(at, 1);
+  }
+}
+
+function runNewJobs(): void {
+  usedMs = 0;
+  while (newJobs.length > 0 && !isBudgetUsed()) {
+    const job = newJobs.shift()!;
     if (!job()) pause(job);
   }
 }

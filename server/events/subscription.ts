@@ -85,7 +85,7 @@ class Cursor {
   readonly #matches: (event: HealthEvent) => boolean;
   readonly #signal: AbortSignal;
   /** Filters can be slow, so other work runs between two slices. */
-  readonly #slices: TimeSlices;
+  #slices: TimeSlices;
   /** Last offset that was delivered or skipped. */
   #at: number;
   #skipped = 0;
@@ -134,6 +134,7 @@ class Cursor {
   /** All events that are available now. */
   async *readOn(): AsyncGenerator<SubscriptionItem, void, undefined> {
     const { source } = this.#ports;
+    this.#slices = new TimeSlices(this.#ports.clock);
     while (this.#at < source.last && !this.#signal.aborted) {
       const firstKept = this.#ports.firstRetained();
       if (this.#at + 1 < firstKept) yield this.#trimmed(firstKept);

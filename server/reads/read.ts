@@ -3,7 +3,7 @@ import type { Access } from '../../proto/acl/access.ts';
 import { allRows, type ReadTable, readRights } from '../../proto/acl/read-rights.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { ReadAnswer, ReadVersion } from '../../proto/rpc.ts';
-import type { SliceClock, Work } from '../../proto/slices/scheduler.ts';
+import { readWaitMsMax, type SliceClock, type Work } from '../../proto/slices/scheduler.ts';
 import type { State } from '../fsm/state.ts';
 
 export interface Read<Query, Rows> {
@@ -100,7 +100,7 @@ export function resultOf<Query, Rows>(
 /** CPU time for the conditions of one query. */
 const selectMsMax = 10_000;
 
-/** Runs `read.select`. Throws BAD_REQUEST if that takes too much CPU time. */
+/** Runs `read.select`. Throws BAD_REQUEST if that takes too much CPU time, and TOO_MANY_READS if it gets too little. */
 export function* selectedRows<Query, Rows>(
   read: Read<Query, Rows>,
   query: Query,
@@ -109,9 +109,12 @@ export function* selectedRows<Query, Rows>(
 ): Work<Rows> {
   if (read.select === undefined) return rows;
   const work = read.select(query, rows);
+  const startMs = clock.nowMs();
   let usedMs = 0;
   while (usedMs <= selectMsMax) {
     const beganMs = clock.nowMs();
+    if (beganMs - startMs - usedMs > Math.max(readWaitMsMax, usedMs))
+      throw new ExpectedError('TOO_MANY_READS');
     do {
       const step = work.next();
       if (step.done) return step.value;

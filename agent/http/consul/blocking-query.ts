@@ -14,23 +14,34 @@ import type {
   ReadMode,
   ReadOptions,
 } from '../../../proto/rpc.ts';
+import { Admission } from '../../../proto/slices/admission.ts';
+import { runStep } from '../../../proto/slices/scheduler.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { type Blocking, TableReader } from '../../reads/table-reader.ts';
 import { error500 } from '../consul-errors.ts';
 import type { HttpContext } from '../context.ts';
+import { encodeJson } from '../json/encode-json.ts';
+import type { JsonBody } from '../json/json-body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, type Headers, json } from '../response.ts';
 import { ResponseCache } from './response-cache.ts';
+
+/** Few bodies with this many rows are made at a time: more would need more memory and all finish later. */
+const manyRows = 2_000;
+const largeBodiesMax = 4;
+const largeBodiesWaitingMax = 1_024;
 
 export class CatalogReader {
   readonly #context: HttpContext;
   readonly #table: TableReader<'catalog'>;
   readonly #responses: ResponseCache;
+  readonly #largeBodies: Admission;
 
   constructor(context: HttpContext) {
     this.#context = context;
     this.#table = new TableReader('catalog', context);
     this.#responses = new ResponseCache(context.clock);
+    this.#largeBodies = new Admission(context.clock, largeBodiesMax, largeBodiesWaitingMax);
   }
 
   get clock(): Clock {
@@ -72,17 +83,19 @@ export class CatalogReader {
     const isCached = isCacheable(request);
     const answer = await this.read(request, query, (found) => {
       // An empty list of checks gets a new index when its node or service is removed.
-      if (!isCached || !showsPart(request, query, found)) return isEmpty(found.rows) ? '' : undefined;
+      if (!isCached || !showsPart(request, query, found)) return countRows(found.rows) === 0 ? '' : undefined;
       return this.#responses
-        .get(cacheKey(request, found), this.#versionOf(found), () => toJson(found.rows))
+        .get(cacheKey(request, found), this.#versionOf(found), () =>
+          this.#encode(request, found.rows, toJson),
+        )
         .then((body) => body.digest());
     });
     const { rows, headers } = answer;
-    if (!isCached) return json(await toJson(rows), headers);
+    if (!isCached) return json<Body>(await this.#encode(request, rows, toJson), headers);
     const key = cacheKey(request, answer);
     const version = this.#versionOf(answer);
     const isHit = request.has('cached') && this.#responses.has(key, version);
-    const body = await this.#responses.get(key, version, () => toJson(rows));
+    const body = await this.#responses.get(key, version, () => this.#encode(request, rows, toJson));
     return json<Body>(body, isHit ? { ...headers, 'X-Cache': 'HIT', Age: '0' } : headers);
   }
 
@@ -99,6 +112,13 @@ export class CatalogReader {
   rejectOtherDatacenter(name: string): void {
     if (name === '' || name === this.#context.facts.datacenter) return;
     throw error500('No path to datacenter', 'NOT_FOUND');
+  }
+
+  #encode(request: ApiRequest, rows: CatalogRows, toJson: (rows: CatalogRows) => unknown): Promise<JsonBody> {
+    const { clock } = this.#context;
+    const encode = async () =>
+      encodeJson(clock, await runStep(clock, () => toJson(rows)), request.has('pretty'));
+    return countRows(rows) < manyRows ? encode() : this.#largeBodies.run(1, encode);
   }
 
   #versionOf({ epoch, index }: CatalogAnswer): string {
@@ -122,8 +142,8 @@ function showsPart(request: ApiRequest, query: CatalogQuery, { rights }: Catalog
   return query.of !== 'serviceNames' && rights !== allRows && rights !== wholeService;
 }
 
-function isEmpty({ nodes, services, checks, serviceNames = [] }: CatalogRows): boolean {
-  return nodes.length + services.length + checks.length + serviceNames.length === 0;
+function countRows({ nodes, services, checks, serviceNames = [] }: CatalogRows): number {
+  return nodes.length + services.length + checks.length + serviceNames.length;
 }
 
 /** With other parameters, the response may depend on more than the rows of its query. */

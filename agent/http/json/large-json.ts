@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { constants, createGzip } from 'node:zlib';
 import type { Clock } from '../../../proto/host.ts';
 import { type Container, type Piece, splitValue } from '../../../proto/slices/pieces.ts';
-import { runSliced, runStep, type Work } from '../../../proto/slices/scheduler.ts';
+import { iterateSliced, runSliced, runStep, type Work } from '../../../proto/slices/scheduler.ts';
 import { Downloads } from './downloads.ts';
 import { JsonBody } from './json-body.ts';
 import { jsonTexts } from './json-text.ts';
@@ -85,7 +85,7 @@ class LargeJson extends JsonBody {
   }
 
   #plain(): Iterable<Buffer> | AsyncIterable<Buffer> {
-    return this.size > keptBytesMax ? inSlices(this.#clock, this.#chunks) : this.#chunks;
+    return this.size > keptBytesMax ? iterateSliced(this.#clock, this.#chunks) : this.#chunks;
   }
 
   /** One chunk at a time: Raft's disk writes use the same thread pool. */
@@ -106,15 +106,6 @@ function chunksOf(pieces: readonly Piece[], pretty: boolean): Iterable<Buffer> {
       for (const text of jsonTexts(pieces, pretty)) yield Buffer.from(text);
     },
   };
-}
-
-async function* inSlices(clock: Clock, chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
-  const iterator = chunks[Symbol.iterator]();
-  for (;;) {
-    const next = await runStep(clock, () => iterator.next());
-    if (next.done) return;
-    yield next.value;
-  }
 }
 
 function* collect(chunks: Iterable<Buffer>): Work<Buffer[]> {

@@ -4,6 +4,8 @@ import { createHash } from 'node:crypto';
 import { encode } from '../../../proto/codec.ts';
 import type { ParamsOf, RpcStreams } from '../../../proto/rpc.ts';
 import { snapshotRpc } from '../../../proto/schema/rpc/snapshots.ts';
+import { filterSliced } from '../../../proto/slices/lists.ts';
+import { iterateSliced, runSliced, startRead } from '../../../proto/slices/scheduler.ts';
 import { snapshotBytes } from '../../../proto/store/snapshot-file.ts';
 import type { CommandBody } from '../../fsm/command.ts';
 import { isRestored, recordsIn } from '../../fsm/restore-snapshot.ts';
@@ -39,16 +41,15 @@ async function* save(
   signal: AbortSignal,
 ): AsyncGenerator<Save['item'], void, undefined> {
   const { raftNode, snapshotter } = consensus;
-  const { header, view } = snapshotter.capture();
-  const records = view.records.filter(isRestored);
-  const bytes = () => snapshotBytes(header, encodeState({ ...view, records }));
+  const { header, view } = await startRead(context.clock, () => snapshotter.capture());
+  const records = await runSliced(context.clock, filterSliced(view.records, isRestored));
+  const bytes = () => snapshotBytes(header, iterateSliced(context.clock, encodeState({ ...view, records })));
   const hash = createHash('sha256');
   let size = 0;
   for await (const part of bytes()) {
     hash.update(part);
     size += part.length;
     if (signal.aborted) return;
-    await new Promise<void>((resolve) => context.clock.after(0, resolve));
   }
   yield {
     meta: header.meta,

@@ -24,6 +24,13 @@ export interface Run {
 const large = '/v1/health/service/large';
 const any = '/v1/health/state/any';
 const filtered = (path: string, filter: string) => `${path}?filter=${encodeURIComponent(filter)}`;
+const otherReads = [
+  '/v1/snapshot',
+  '/v1/problems',
+  '/v1/events?after=0&limit=1000',
+  '/v1/catalog/nodes?pretty&near=_agent',
+  '/metrics',
+];
 
 /** Those with many agents come last, because the agents stay. */
 export const rows: Record<string, (run: Run) => Promise<void>> = {
@@ -40,6 +47,16 @@ export const rows: Record<string, (run: Run) => Promise<void>> = {
   readers: (run) => stability(run, Array(8).fill(run.cluster.clients[0]), () => any),
   watchers: (run) =>
     stability(run, Array(100).fill(run.cluster.clients[0]), (index) => `${large}?index=${index}`),
+  'leader-readers': (run) => atLeader(run, 8, () => any),
+  'leader-watchers': (run) => atLeader(run, 100, (index) => `${large}?index=${index}`),
+  'leader-overload': (run) => {
+    let serial = 0;
+    return atLeader(run, 200, () => filtered(any, `Name != "${serial++}"`));
+  },
+  'leader-others': (run) => {
+    let serial = 0;
+    return atLeader(run, 16, () => otherReads[serial++ % otherReads.length]!);
+  },
   'one-change': oneChange,
   'watching-agents': async (run) =>
     stability(run, await manyAgents(run), (index) => `${large}?index=${index}`),
@@ -124,12 +141,18 @@ function startReaders(agents: readonly Agent[], pathOf: (index: number) => strin
   const controller = new AbortController();
   const { signal } = controller;
   setMaxListeners(0, signal);
-  const readers = { answers: 0, failures: 0, indexes: agents.map(() => 0), stop: () => controller.abort() };
+  const readers = {
+    answers: 0,
+    refused: 0,
+    failures: 0,
+    indexes: agents.map(() => 0),
+    stop: () => controller.abort(),
+  };
   const read = async ({ port }: Agent, at: number) => {
     for (;;) {
       const { status, index } = await send({ host, port, path: pathOf(readers.indexes[at]!), signal });
       if (signal.aborted) return;
-      readers[status === 200 ? 'answers' : 'failures']++;
+      readers[status === 200 ? 'answers' : status === 429 ? 'refused' : 'failures']++;
       if (status === 200) readers.indexes[at] = index;
       else await pause(100);
     }
@@ -153,10 +176,20 @@ async function stability(
   report('elections', (await term(cluster)) - termBefore);
   report('failed writes', failedWrites);
   report('answers', readers.answers);
+  report('reads with status 429', readers.refused);
   report('failed reads', readers.failures);
+  report(
+    'largest process, MiB',
+    Math.max(...[...cluster.servers, ...agents].map(({ program }) => rssMiB(program.pid))),
+  );
   if (blocks.length === 0) return;
   report('longest block of a server, ms', Math.max(...blocks.map((block) => block.wallMs)));
   report('longest block of a server, ms of CPU', Math.max(...blocks.map((block) => block.cpuMs)));
+}
+
+/** A server answers HTTP on Raft's thread. */
+async function atLeader(run: Run, readers: number, pathOf: (index: number) => string): Promise<void> {
+  await stability(run, Array(readers).fill(await run.cluster.leader()), pathOf);
 }
 
 async function longestBlock({ program }: Agent): Promise<Block> {

@@ -12,7 +12,7 @@ function slowClock() {
   };
 }
 
-test('a computation pauses after 10 ms, and only one runs per turn of the event loop', async () => {
+test('a computation pauses when the turn is busy and then every 10 ms, and only one runs per turn of the event loop', async () => {
   const turns: string[] = [];
   async function work(name: string): Promise<void> {
     const slices = new TimeSlices(slowClock());
@@ -25,7 +25,7 @@ test('a computation pauses after 10 ms, and only one runs per turn of the event 
     }
   }
   await Promise.all([work('a'), work('b')]);
-  expect(turns.join(' ')).toBe('a1 a2 a3 a4 b1 b2 b3 b4 | a5 a6 a7 a8 | b5 b6 b7 b8 | |');
+  expect(turns.join(' ')).toBe('a1 b1 | a2 a3 a4 a5 | b2 b3 b4 b5 | a6 a7 a8 | b6 b7 b8');
 });
 
 test('a computation that takes too long in total is refused', () => {
