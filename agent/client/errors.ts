@@ -11,7 +11,7 @@ export class RequestError extends Error {
 
   /** Another attempt would fail too. */
   get isFinal(): boolean {
-    return this.status < 500;
+    return this.status < 500 && this.status !== 429;
   }
 }
 

@@ -19,6 +19,8 @@ const listsByNode = new Set<CatalogQuery['of']>([
 
 export const catalogRead: Read<CatalogQuery, CatalogRows> = {
   table: 'catalog',
+  // Alias checks read these. They must not fail because of other readers.
+  isCheap: (query) => (query.of === 'node' || query.of === 'nodeChecks') && query.select === undefined,
   topics: ({ catalog }, query) => topicsOf(catalog, query),
   rows: ({ catalog }, query, access) => selectRows(catalog, query, access),
   filter: (access, query, found) => {

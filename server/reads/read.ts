@@ -18,6 +18,8 @@ export interface Read<Query, Rows> {
   hidesRows?(state: State, query: Query, access: Access): boolean;
   /** Keeps the readable rows that match the client's conditions, which can take long. It gets no state either. */
   select?(query: Query, rows: Rows): Work<Rows>;
+  /** True for a lookup without conditions, which does not wait for other reads. Default: false. */
+  isCheap?(query: Query): boolean;
   count(rows: Rows): number;
   /** See `readRights`. */
   onlyService?(state: State, query: Query): string | undefined;

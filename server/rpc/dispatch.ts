@@ -39,7 +39,8 @@ async function runCall(
   const request = new MethodRequest(context, caller);
   authorize(method, params, request);
   // Lists for clients wait for a slice. What agents and servers need to report a failure never does.
-  const isList = method.access === 'filtered' && method.idempotency === 'read';
+  const isList = method.access === 'filtered' && method.idempotency === 'read' && !method.isCheap?.(params);
+  const relay = isList && !peer.inProcess;
   const handle = (given: unknown) =>
     isList ? startRead(clock, () => method.handle(given, request)) : method.handle(given, request);
   if (evaluate(method.runsOn, params, request) === 'any') return handle(params);
@@ -54,7 +55,7 @@ async function runCall(
     remote: (leader, timeoutMs) =>
       leader.call(method.name as CallMethod, paramsNow() as never, {
         timeoutMs,
-        relay: isList && !peer.inProcess,
+        relay,
         ...caller.credentials,
       }),
   });

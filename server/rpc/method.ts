@@ -57,6 +57,8 @@ export interface StreamDefinition<Params, Item> extends Routed<Params> {
 
 export interface CallDefinition<Params, Answer> extends Routed<Params> {
   readonly idempotency: PerRequest<Params, Idempotency>;
+  /** A `filtered` read waits for a slice and can fail with TOO_MANY_READS, unless this returns true. */
+  isCheap?(params: Params): boolean;
   /** Changes the parameters for each attempt on the leader, such as relative times after a wait. Default: unchanged. */
   paramsForLeader?(params: Params, waitedMs: number): Params;
   handle(params: Params, request: MethodRequest): Answer | Promise<Answer>;

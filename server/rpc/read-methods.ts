@@ -27,6 +27,7 @@ function byReadMode<Params extends ReadOptions>(): Omit<CallDefinition<Params, u
       return maxStaleMs === null || request.consensus.raftNode.lastContactMs <= maxStaleMs ? 'any' : 'leader';
     },
     idempotency: 'read',
+    isCheap: ({ query }) => read.isCheap?.(query) === true,
     readBarrier: ({ mode }) => (mode === 'consistent' ? 'consistent' : 'default'),
     // A stale read that was too old here must not be answered by a server that has lost its leadership.
     paramsForLeader: (params) => (params.mode === 'stale' ? { ...params, mode: 'default' } : params),
@@ -130,6 +131,7 @@ async function answerOf<Query, Rows>(
     lastContactMs: Math.round(raftNode.lastContactMs),
     ...result,
   };
+  if (read.isCheap?.(query)) return answer;
   answer.rows = await runSliced(clock, selectedRows(read, query, answer.rows, clock));
   return answer;
 }

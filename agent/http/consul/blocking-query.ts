@@ -85,17 +85,15 @@ export class CatalogReader {
       // An empty list of checks gets a new index when its node or service is removed.
       if (!isCached || !showsPart(request, query, found)) return countRows(found.rows) === 0 ? '' : undefined;
       return this.#responses
-        .get(cacheKey(request, found), this.#versionOf(found), () =>
-          this.#encode(request, found.rows, toJson),
-        )
+        .get(cacheKey(request, found), this.#versionOf(found), () => this.encode(request, found.rows, toJson))
         .then((body) => body.digest());
     });
     const { rows, headers } = answer;
-    if (!isCached) return json<Body>(await this.#encode(request, rows, toJson), headers);
+    if (!isCached) return json<Body>(await this.encode(request, rows, toJson), headers);
     const key = cacheKey(request, answer);
     const version = this.#versionOf(answer);
     const isHit = request.has('cached') && this.#responses.has(key, version);
-    const body = await this.#responses.get(key, version, () => this.#encode(request, rows, toJson));
+    const body = await this.#responses.get(key, version, () => this.encode(request, rows, toJson));
     return json<Body>(body, isHit ? { ...headers, 'X-Cache': 'HIT', Age: '0' } : headers);
   }
 
@@ -114,7 +112,8 @@ export class CatalogReader {
     throw error500('No path to datacenter', 'NOT_FOUND');
   }
 
-  #encode(request: ApiRequest, rows: CatalogRows, toJson: (rows: CatalogRows) => unknown): Promise<JsonBody> {
+  /** Makes a body in slices. With many rows it may wait, or reject with TOO_MANY_READS. */
+  encode(request: ApiRequest, rows: CatalogRows, toJson: (rows: CatalogRows) => unknown): Promise<JsonBody> {
     const { clock } = this.#context;
     const encode = async () =>
       encodeJson(clock, await runStep(clock, () => toJson(rows)), request.has('pretty'));

@@ -2,7 +2,7 @@
 import { type Coordinate, coordinateDimensions } from '../../../proto/gossip/serf/coordinate.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { forEachSliced, sortSliced } from '../../../proto/slices/lists.ts';
-import { runSliced } from '../../../proto/slices/scheduler.ts';
+import { runSliced, runStep } from '../../../proto/slices/scheduler.ts';
 import { estimate } from '../../gossip/serf/coordinate-distance.ts';
 import { parseBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
@@ -57,10 +57,12 @@ async function datacenters(
 async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiResponse<NodeCoordinate[]>> {
   const { rows, headers } = await context.catalog.read(request, { of: 'nodes' });
   const known = await context.membership.coordinates();
-  const found = rows.nodes.flatMap(({ name }) => {
-    const coordinate = known.get(name);
-    return coordinate === undefined ? [] : [shapeNodeCoordinate([name, coordinate])];
-  });
+  const found = await runStep(context.clock, () =>
+    rows.nodes.flatMap(({ name }) => {
+      const coordinate = known.get(name);
+      return coordinate === undefined ? [] : [shapeNodeCoordinate([name, coordinate])];
+    }),
+  );
   return json(request.get('segment') === '' ? found : [], headers);
 }
 

@@ -1,6 +1,8 @@
 /** `/v1/events…`: the event log, and a snapshot of the catalog to start from. */
 
 import { shapeCatalogService, shapeCheck, shapeNode } from '../../../proto/schema/consul-shapes.ts';
+import { filterSliced, mapSliced } from '../../../proto/slices/lists.ts';
+import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { readHeaders, readOptions } from '../consul/blocking-query.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -20,21 +22,23 @@ export const eventRoutes = defineRoutes(schemas, {
 /** The catalog at one offset. A client that has missed events reads it and then follows the events after that offset. */
 async function snapshot(
   request: ApiRequest,
-  { rpc, config }: RouteContext,
+  { rpc, config, catalog, clock }: RouteContext,
 ): Promise<ApiResponse<ApiSnapshot>> {
   const { mode, maxStaleMs } = readOptions(request);
   const query = { of: 'all' } as const;
   const { rows, ...metadata } = await rpc.call('catalog.query', { query, mode, maxStaleMs });
-  const nodes = new Map(rows.nodes.map((row) => [row.name, row]));
-  const body = {
-    Offset: metadata.offset,
-    Log: metadata.logId,
-    Nodes: rows.nodes.map((row) => ({ ...shapeNode(row), State: row.state, Life: row.life })),
-    Services: rows.services.flatMap((row) => {
-      const node = nodes.get(row.node);
-      return node === undefined ? [] : [shapeCatalogService(row, node)];
-    }),
-    Checks: rows.checks.map((row) => shapeCheck(row, config().pendingStatus)),
-  };
-  return json(body, readHeaders(metadata, mode, request));
+  function* shape(): Work<ApiSnapshot> {
+    const nodes = new Map(rows.nodes.map((row) => [row.name, row]));
+    const services = yield* filterSliced(rows.services, ({ node }) => nodes.has(node));
+    const { pendingStatus } = config();
+    return {
+      Offset: metadata.offset,
+      Log: metadata.logId,
+      Nodes: yield* mapSliced(rows.nodes, (row) => ({ ...shapeNode(row), State: row.state, Life: row.life })),
+      Services: yield* mapSliced(services, (row) => shapeCatalogService(row, nodes.get(row.node)!)),
+      Checks: yield* mapSliced(rows.checks, (row) => shapeCheck(row, pendingStatus)),
+    };
+  }
+  const body = await catalog.encode(request, rows, () => runSliced(clock, shape()));
+  return json<ApiSnapshot>(body, readHeaders(metadata, mode, request));
 }

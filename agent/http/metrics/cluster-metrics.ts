@@ -20,9 +20,9 @@ export async function clusterMetrics({
   return (await Promise.all(parts.map((part) => part(rpc).catch(none)))).flat();
 }
 
-/** For `catch`: the leadership was lost in the meantime. */
+/** For `catch`: the leadership was lost in the meantime. Under overload the scrape fails: missing series would resolve alerts. */
 function none(error: unknown): Metric[] {
-  if (isExpected(error)) return [];
+  if (isExpected(error) && error.code !== 'TOO_MANY_READS') return [];
   throw error;
 }
 

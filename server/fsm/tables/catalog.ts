@@ -25,12 +25,16 @@ export const catalogTable = defineTable({
     },
     service: {
       schema: serviceRow,
-      save: ({ catalog }) => catalog.nodes().flatMap(({ name }) => catalog.servicesOf(name)),
+      *save({ catalog }) {
+        for (const name of catalog.names()) yield* catalog.servicesOf(name);
+      },
       load: ({ catalog }, row) => catalog.putService(row),
     },
     check: {
       schema: checkRow,
-      save: ({ catalog }) => catalog.nodes().flatMap(({ name }) => catalog.checksOf(name)),
+      *save({ catalog }) {
+        for (const name of catalog.names()) yield* catalog.checksOf(name);
+      },
       load: ({ catalog }, row) => catalog.putCheck(row),
     },
     // After the rows, because loading them changes the indexes.

@@ -1,7 +1,10 @@
 /** The list of problems, with who was notified of each. */
+
 import type { Access } from '../../../proto/acl/access.ts';
 import { canReadService, requireEventRead } from '../../../proto/acl/event-access.ts';
-import { type Problem, problemsRpc } from '../../../proto/schema/rpc/problems.ts';
+import { type ListedProblem, type Problem, problemsRpc } from '../../../proto/schema/rpc/problems.ts';
+import { filterSliced, mapSliced, sortSliced } from '../../../proto/slices/lists.ts';
+import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { notificationsOf } from '../../notify/explain.ts';
 import { listProblems } from '../../problems/list.ts';
 import { serviceCounts } from '../../problems/service-counts.ts';
@@ -12,24 +15,23 @@ export const problemMethods = defineMethods(problemsRpc, {
   'problems.list': {
     ...leaderRead,
     access: 'filtered',
-    handle: (_, { caller, consensus, context }) => {
+    handle: async (_, { caller, consensus, context }) => {
       const access = caller.access();
       if (!access.allowsAny('service:read')) requireEventRead(access);
       const { state } = consensus.fsm;
       const now = { elapsedMs: consensus.raftNode.elapsedMs, wallMs: context.clock.wallMs() };
       const all = listProblems(state, now);
       const notifications = notificationsOf(state, all, context.notify.config(), now, access.readsAll);
-      const open = all
-        .filter((problem) => problem.ended === null && canRead(access, problem))
-        .map((problem) => ({ ...withReadableCauses(access, problem), ...notifications(problem) }))
-        .sort((a, b) => a.severity.localeCompare(b.severity) || b.sinceMs - a.sinceMs);
       const nodes = state.catalog.nodes().filter(({ name }) => access.allows('node:read', name));
       const stoppedNodes = [...state.absentNodes.keys()].filter((name) => access.allows('node:read', name));
       const count = (wanted: string) => nodes.filter((row) => row.state === wanted).length;
-      return {
-        problems: open,
+      const counts = {
         nodes: { alive: count('alive'), expected: count('alive') + count('failed') + stoppedNodes.length },
         services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
+      };
+      return {
+        problems: await runSliced(context.clock, openProblems(all, access, notifications)),
+        ...counts,
       };
     },
   },
@@ -58,6 +60,20 @@ export const problemMethods = defineMethods(problemsRpc, {
     },
   },
 });
+
+/** The problems are those of one index. Why one is not notified may be newer by some slices. */
+function* openProblems(
+  all: readonly Problem[],
+  access: Access,
+  notifications: ReturnType<typeof notificationsOf>,
+): Work<ListedProblem[]> {
+  const open = yield* filterSliced(all, (problem) => problem.ended === null && canRead(access, problem));
+  const listed = yield* mapSliced(open, (problem) => ({
+    ...withReadableCauses(access, problem),
+    ...notifications(problem),
+  }));
+  return yield* sortSliced(listed, (a, b) => a.severity.localeCompare(b.severity) || b.sinceMs - a.sinceMs);
+}
 
 /** After its first line, the output of a service names nodes and their checks. */
 function withReadableCauses(access: Access, problem: Problem): Problem {

@@ -27,6 +27,7 @@ const filtered = (path: string, filter: string) => `${path}?filter=${encodeURICo
 const otherReads = [
   '/v1/snapshot',
   '/v1/problems',
+  '/v1/events/snapshot',
   '/v1/events?after=0&limit=1000',
   '/v1/catalog/nodes?pretty&near=_agent',
   '/metrics',

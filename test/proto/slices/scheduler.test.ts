@@ -63,3 +63,11 @@ test('the queue of reads is bounded', async () => {
   await expect(startRead(clock, () => 1)).rejects.toMatchObject({ status: 429 });
   await Promise.all(waiting);
 });
+
+test('under overload the oldest computation ends long before the others', async () => {
+  const startMs = nowMs;
+  const all = Array.from({ length: 50 }, () => runSliced(clock, compute(60)));
+  await all[0];
+  expect(nowMs - startMs).toBeLessThan(500);
+  await Promise.all(all);
+});

@@ -93,3 +93,10 @@ test('the leader has the state of each node, the servers and the notifications',
   expect(text).toContain('rollcall_notifications_failed_total{receiver="pager"} 1\n');
   expect(text).toContain('rollcall_receiver_reachable{receiver="pager"} 0\n');
 });
+
+test('an overloaded leader refuses the scrape instead of leaving out its problems', async () => {
+  const api = await startApi(leads);
+  api.server.call = () => Promise.reject(new ExpectedError('TOO_MANY_READS'));
+  const response = await api.request('/metrics');
+  expect([response.status, response.header('retry-after')]).toEqual([429, '1']);
+});
