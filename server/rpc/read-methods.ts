@@ -27,7 +27,6 @@ function byReadMode<Params extends ReadOptions>(): Omit<CallDefinition<Params, u
       return maxStaleMs === null || request.consensus.raftNode.lastContactMs <= maxStaleMs ? 'any' : 'leader';
     },
     idempotency: 'read',
-    isCheap: ({ query }) => read.isCheap?.(query) === true,
     readBarrier: ({ mode }) => (mode === 'consistent' ? 'consistent' : 'default'),
     // A stale read that was too old here must not be answered by a server that has lost its leadership.
     paramsForLeader: (params) => (params.mode === 'stale' ? { ...params, mode: 'default' } : params),
@@ -39,6 +38,7 @@ export function queryMethod<Query, Rows>(
 ): CallDefinition<ReadOptions & { query: Query; have?: ReadVersion | undefined }, ReadAnswer<Rows>> {
   return {
     ...byReadMode(),
+    isCheap: ({ query }) => read.isCheap?.(query) === true,
     handle: ({ query, have }, request) => {
       const result = resultOf(read, request.consensus.fsm.state, query, request.caller.access(), have);
       return answerOf(read, query, result, request);

@@ -10,13 +10,16 @@ export class Catalog {
   readonly nodes: number;
   readonly smallServices: number;
   readonly #output: string;
+  /** Of the first check of each instance. */
+  readonly #firstOutput: string;
   readonly #failing = new Set<number>();
   #changes = 0;
 
-  constructor(nodes: number, outputBytes: number) {
+  constructor(nodes: number, outputBytes: number, firstOutputBytes = 0) {
     this.nodes = nodes;
     this.smallServices = Math.ceil(nodes / 5);
     this.#output = 'HTTP GET /health: 200 OK '.padEnd(outputBytes, 'x');
+    this.#firstOutput = this.#output.padEnd(firstOutputBytes, 'x');
   }
 
   async load(port: number): Promise<void> {
@@ -72,7 +75,7 @@ export class Catalog {
       Name: `check ${at}`,
       ServiceID: `s${slot}`,
       Status: isCritical ? 'critical' : 'passing',
-      Output: this.#output,
+      Output: at === 0 ? this.#firstOutput : this.#output,
     };
   }
 }

@@ -67,10 +67,14 @@ export const rows: Record<string, (run: Run) => Promise<void>> = {
 export async function duringChanges(
   { cluster, catalog, changesPerSecond }: Run,
   work: () => Promise<unknown>,
+  writesMs: number[] = [],
 ): Promise<number> {
   const { port } = await cluster.leader();
   const writes: Promise<boolean>[] = [];
-  const stop = atRate(changesPerSecond, () => writes.push(catalog.change(port)));
+  const stop = atRate(changesPerSecond, () => {
+    const startMs = performance.now();
+    writes.push(catalog.change(port).finally(() => writesMs.push(performance.now() - startMs)));
+  });
   await work().finally(stop);
   return (await Promise.all(writes)).filter((isWritten) => !isWritten).length;
 }
@@ -172,10 +176,13 @@ async function stability(
   const termBefore = await term(cluster);
   for (const { program } of measured) program.signal('SIGUSR2');
   const readers = startReaders(agents, pathOf);
-  const failedWrites = await duringChanges(run, () => pause(run.durationMs * 4).then(readers.stop));
+  const writesMs: number[] = [];
+  const failedWrites = await duringChanges(run, () => pause(run.durationMs * 4).then(readers.stop), writesMs);
   const blocks = await Promise.all(measured.map(longestBlock));
   report('elections', (await term(cluster)) - termBefore);
   report('failed writes', failedWrites);
+  report('median write, ms', median(writesMs));
+  report('slowest write, ms', Math.max(...writesMs));
   report('answers', readers.answers);
   report('reads with status 429', readers.refused);
   report('failed reads', readers.failures);

@@ -7,6 +7,7 @@
  *     --rows A,B       names in rows.ts; default: all
  *     --products A,B   `rollcall`, `consul`, or the path of another built checkout; default: rollcall,consul
  *     --nodes 5000  --output-bytes 100  --changes 50 (a second)  --agents 100
+ *     --long-outputs   one check of each instance has an output of 4 kB
  *     --seconds 5      of each measurement; those that count elections take four times as long
  *     --port 19000     the first of four ports for each agent
  *     --hold SECONDS   prints the ports and keeps the changes going, for other drivers and profilers
@@ -27,6 +28,7 @@ const { values } = parseArgs({
     products: { type: 'string', default: 'rollcall,consul' },
     nodes: { type: 'string', default: '5000' },
     'output-bytes': { type: 'string', default: '100' },
+    'long-outputs': { type: 'boolean' },
     changes: { type: 'string', default: '50' },
     agents: { type: 'string', default: '100' },
     seconds: { type: 'string', default: '5' },
@@ -67,7 +69,11 @@ for (const product of values.products.split(',')) {
       nodeFlags: ['--import', new URL('preload.js', import.meta.url).href],
     },
   );
-  const catalog = new Catalog(Number(values.nodes), Number(values['output-bytes']));
+  const catalog = new Catalog(
+    Number(values.nodes),
+    Number(values['output-bytes']),
+    values['long-outputs'] ? 4_096 : 0,
+  );
   await cluster.start();
   await catalog.load((await cluster.leader()).port);
   for (const name of values.hold === undefined ? chosen : ['hold']) {
