@@ -20,10 +20,13 @@ export interface PushPullsOptions extends GossipCore {
 
 /** Members of each kind, servers and client agents, that get a leave over TCP. */
 const leaveTargets = 5;
+/** After a join, one more push/pull follows after one to two times this share of the interval: 3 to 6 s in a small cluster. */
+const afterJoinShare = 0.1;
 
 export class PushPulls {
   readonly #options: PushPullsOptions;
   #timer: Timer | null = null;
+  #afterJoinTimer: Timer | null = null;
 
   constructor(options: PushPullsOptions) {
     this.#options = options;
@@ -37,6 +40,7 @@ export class PushPulls {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#afterJoinTimer?.cancel();
   }
 
   /** `join` when this node has just started. `onDone` gets null, or the reason of the failure. */
@@ -94,14 +98,33 @@ export class PushPulls {
       return;
     }
     nameCheck.check(from, response.nodes, (nodes, error) => {
-      onDone(error ?? nodeStates.mergeRemote(response, nodes, join));
+      const failure = error ?? nodeStates.mergeRemote(response, nodes, join);
+      if (join && failure === null) this.#repeatAfterJoin();
+      onDone(failure);
     });
   }
 
+  /** Members that join at the same time often miss each other: each broadcast goes only to the members that its sender knows so far. */
+  #repeatAfterJoin(): void {
+    const { config, random, timers } = this.#options;
+    if (config.pushPullIntervalMs === 0) return;
+    this.#afterJoinTimer?.cancel();
+    const delayMs = this.#intervalMs() * afterJoinShare * (1 + random.unit());
+    this.#afterJoinTimer = timers.after(delayMs, () => this.#syncWithRandomMember());
+  }
+
+  #intervalMs(): number {
+    const { config, members } = this.#options;
+    return pushPullIntervalMs(config.pushPullIntervalMs, members.count);
+  }
+
   readonly #onTick = (): void => {
-    const { config, digestSync, localNode, members, peers, timers } = this.#options;
-    const intervalMs = pushPullIntervalMs(config.pushPullIntervalMs, members.count);
-    this.#timer = timers.after(intervalMs, this.#onTick);
+    this.#timer = this.#options.timers.after(this.#intervalMs(), this.#onTick);
+    this.#syncWithRandomMember();
+  };
+
+  #syncWithRandomMember(): void {
+    const { digestSync, localNode, members, peers } = this.#options;
     const isCandidate = (other: number) => other !== localNode.number && members.state(other) === 'alive';
     const [number] = members.pickRandom(1, isCandidate);
     if (number === undefined) return;
@@ -109,5 +132,5 @@ export class PushPulls {
     const exchange = () => this.exchange(member.endpoint, false, () => {});
     if (peers.isRollcallAgent(member.name)) digestSync.compare(member, exchange);
     else exchange();
-  };
+  }
 }

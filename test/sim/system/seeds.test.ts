@@ -46,6 +46,12 @@ test('seed 34: the checks of a host that started without a leader are in the cat
     faults: ['loseQuorum', 'stopHost', 'startHost'],
   }));
 
+/** Regression: a member missed the join of another one, just after its own first push/pull. */
+test.each([306, 781])(
+  'seed %i: hosts that start together know each other before the next push/pull',
+  (seed) => expectConvergence({ seed, minutes: 0.01 }),
+);
+
 /** Regression: the observer had heard from nobody, and postponed the failure although it reached another server over TCP. */
 test('seed 5: a server that is off for 20 s is logged despite splits, blocked UDP and a lost quorum', () =>
   expectConvergence({ seed: 5, minutes: 3 }));
