@@ -42,12 +42,9 @@ export class NodeHistory {
   unsentRecords = 0;
   /** First start under this name. */
   #startedMs: number | null = null;
-  /** The last results under the former name of a renamed host. Its agent starts with them, as after every restart. */
-  readonly #formerStatuses: ReadonlyMap<string, string>;
 
-  constructor(name: string, former?: NodeHistory) {
+  constructor(name: string) {
     this.name = name;
-    this.#formerStatuses = new Map(former?.statuses());
   }
 
   left(kind: Absence['kind'], nowMs: number): void {
@@ -156,7 +153,6 @@ export class NodeHistory {
       if (logged.length === 0 && (this.#removedMs.get(check) ?? Number.POSITIVE_INFINITY) < syncedMs)
         continue;
       const statuses = results.map(({ status }) => status);
-      if (logged[0] !== statuses[0] && logged[0] === this.#formerStatuses.get(check)) logged.shift();
       const needed = results.filter(({ atMs }) => atMs < leftMs).length - this.unsentRecords;
       // Of the results before that, the servers get only the last one.
       const latest = results.findLastIndex(({ atMs }) => atMs < syncedMs);

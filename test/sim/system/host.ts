@@ -149,9 +149,12 @@ export class SystemHost {
     this.history.returned(this.#ports.clock.nowMs());
   }
 
-  /** The next start uses another `node_name`. */
+  /** The next start uses another `node_name`. Like every start, it must continue with the last results of the checks. */
   rename(name: string): void {
-    this.histories.push(new NodeHistory(name, this.history));
+    const renamed = new NodeHistory(name);
+    for (const [check, status] of this.history.statuses())
+      if (status !== '') renamed.ran(check, status, this.#ports.clock.nowMs());
+    this.histories.push(renamed);
   }
 
   /** The agent reloads its configuration with the current programs. */
