@@ -80,7 +80,8 @@ export type GossipThreadMessage =
           | 'rejected-packets'
           | 'observed-address'
           | 'stall'
-          | 'unreachable';
+          | 'unreachable'
+          | 'no-replies';
       }
     >
   /** The main thread was blocked, but not the gossip thread. */

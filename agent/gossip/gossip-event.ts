@@ -30,5 +30,7 @@ export type GossipEvent =
   | { readonly kind: 'observed-address'; readonly by: string; readonly address: string }
   /** A member that is alive in gossip does not answer this node directly. Repeated every 5 s. */
   | { readonly kind: 'unreachable'; readonly name: string }
+  /** A probe failed, and none of the members that were asked to help has replied: this node may be the one that is cut off. */
+  | { readonly kind: 'no-replies' }
   /** This process did not run for `stallMs`. */
   | { readonly kind: 'stall'; readonly stallMs: number };

@@ -18,6 +18,10 @@ export function makeAgentRpcHandlers(
 ): Handlers {
   return {
     calls: {
+      'agent.ping': async (params, peer) => {
+        checkRequest(node, params.node, peer);
+        return {};
+      },
       'agent.output': async (params, peer) => {
         checkRequest(node, params.node, peer);
         return checkOutputs(local, params.checks);

@@ -19,6 +19,7 @@ import type {
   StreamMethod,
 } from '../../proto/rpc.ts';
 import { ServerChange, type ServerConnection } from './server-change.ts';
+import { StandbyConnections } from './standby-connections.ts';
 
 /** Delay between two rounds over all servers; doubled each time up to the maximum. */
 const retryMsMin = 250;
@@ -79,6 +80,7 @@ export class ServerPool implements Rpc {
   readonly #abort = new AbortController();
   readonly #listeners = new Set<() => void>();
   readonly #change: ServerChange<KnownServer>;
+  readonly #standby: StandbyConnections<KnownServer>;
   #current: Current | undefined;
   #round: Promise<ServerConnection> | undefined;
   #retry: Timer | undefined;
@@ -114,6 +116,11 @@ export class ServerPool implements Rpc {
       connect: (server) => this.#connectTo(server),
       use: (server, connection) => this.#setCurrent(server, connection),
     });
+    this.#standby = new StandbyConnections({
+      clock: ports.clock,
+      others: () => ports.savedServers().filter(isOther),
+      connect: (server) => this.#connectTo(server),
+    });
   }
 
   /** Connects to a server, and to another one each time the connection is lost. */
@@ -127,7 +134,12 @@ export class ServerPool implements Rpc {
     this.#retry?.cancel();
     const current = this.#current;
     this.#current = undefined;
-    await current?.connection.close();
+    await Promise.all([current?.connection.close(), this.#standby.close()]);
+  }
+
+  /** Call this while gossip may not reach this agent; see `standby-connections.ts`. */
+  connectToAll(): void {
+    if (!this.#abort.signal.aborted) this.#standby.keep();
   }
 
   /** Calls back after each connection to a server. Returns the function that ends the subscription. */

@@ -32,6 +32,7 @@ export interface StartPoolPorts {
 
 export function startPool(ports: StartPoolPorts): ServerPool {
   const { folder, membership, network, clock, random, logger } = ports;
+  const { calls } = ports.handlers;
   const host = makeRpcHost({
     clock,
     random,
@@ -44,11 +45,19 @@ export function startPool(ports: StartPoolPorts): ServerPool {
     }),
     keys: () => ports.keys(),
     ownToken: () => ports.token(),
-    handlers: ports.handlers,
+    handlers: {
+      calls: {
+        ...calls,
+        'agent.ping': (params, peer) => {
+          pool.connectToAll();
+          return calls!['agent.ping']!(params, peer);
+        },
+      },
+    },
     defer: process.nextTick,
     onBug: (error, method) => ports.onBug(error, method),
   });
-  const pool = new ServerPool({
+  const pool: ServerPool = new ServerPool({
     clock,
     random,
     servers: () => knownServers(membership, ports.datacenter),

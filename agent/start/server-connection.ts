@@ -53,6 +53,9 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
           token: () => agentTokens?.current().agent,
         });
   if (pool !== null) running.onStop(() => pool.stop());
+  gossip.onMessage(({ kind }) => {
+    if (kind === 'no-replies') pool?.connectToAll();
+  });
   const rpc = server?.rpc ?? pool!;
   const reporter = reportOtherNodes(context, gossip, rpc, server);
   const ownAbsences = new OwnAbsences({

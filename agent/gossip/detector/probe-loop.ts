@@ -80,6 +80,7 @@ export class ProbeLoop {
     const isPortClosed = result.refusedBy.length >= refusalsRequired;
     // A host that refuses connections says nothing about our own health.
     if (!isPortClosed) awareness.onProbeFailed(result.nacksExpected, result.nacksReceived);
+    if (result.nacksExpected > 0 && result.nacksReceived === 0) this.#options.onEvent({ kind: 'no-replies' });
     if (!members.has(number)) return;
     const incarnation = members.incarnation(number);
     const suspect = { type: 'suspect' as const, incarnation, node, from: localNode.name };

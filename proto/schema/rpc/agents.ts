@@ -25,6 +25,8 @@ const id = z.string().max(1_024);
 export const agentRpc = {
   /** A server asks a connected agent for its own token before it lets the agent answer for a node. '' if it has none. */
   'agent.token': call(noParams).returns<{ secret: string }>(),
+  /** A server asks a connected agent that does not answer on its gossip port whether it runs. The agent then connects to all servers. */
+  'agent.ping': call(z.object({ node })).returns<Nothing>(),
   /**
    * Latest output of checks, which only their agent has. The server that is connected to the agent asks it.
    * Unknown checks are omitted, and so is output beyond the size limit.

@@ -20,7 +20,8 @@ const workTimeoutMs = 60_000;
 const detourMs = 500;
 
 export const agentMethods = defineMethods(agentRpc, {
-  // Only agents have a token.
+  // Servers call these two on agents, and never pass them on.
+  'agent.ping': { access: 'servers', runsOn: 'any', idempotency: 'read', handle: () => ({}) },
   'agent.token': { access: 'servers', runsOn: 'any', idempotency: 'read', handle: () => ({ secret: '' }) },
   'agent.output': {
     access: ({ node, checks }, request) => requireChecksRead(node, checks, request),

@@ -33,7 +33,7 @@ export const livenessMethods = defineMethods(livenessRpc, {
       const callAgent = () =>
         context.agents(nodeId).map(async (agent) => {
           await verifyAgent(context, agent, { node, nodeId });
-          await agent.call('agent.output', { node, checks: [] }, { timeoutMs: agentTimeoutMs });
+          await agent.call('agent.ping', { node }, { timeoutMs: agentTimeoutMs });
         });
       const result = ping && (await pingNode({ clock, gossip, callAgent }, { node, nodeId, address: ping }));
       const member = gossip.member(node);

@@ -145,20 +145,18 @@ export interface RandomFilter {
 
 export function filterOn(selectors: Partial<Record<keyof Facts, string>>): fc.Arbitrary<RandomFilter> {
   const conditions = (Object.keys(selectors) as Array<keyof Facts>).map((key) =>
-    fc
-      .tuple(values[key] as fc.Arbitrary<string>, one(true, true, true, false))
-      .map(
-        ([value, is]): RandomFilter =>
-          key === 'tag'
-            ? {
-                text: `"${value}" ${is ? 'in' : 'not in'} ${selectors.tag}`,
-                matches: (facts) => facts.tag.includes(value) === is,
-              }
-            : {
-                text: `${selectors[key]} ${is ? '==' : '!='} "${value}"`,
-                matches: (facts) => facts[key].some((it) => (it === value) === is),
-              },
-      ),
+    fc.tuple(values[key] as fc.Arbitrary<string>, one(true, true, true, false)).map(
+      ([value, is]): RandomFilter =>
+        key === 'tag'
+          ? {
+              text: `"${value}" ${is ? 'in' : 'not in'} ${selectors.tag}`,
+              matches: (facts) => facts.tag.includes(value) === is,
+            }
+          : {
+              text: `${selectors[key]} ${is ? '==' : '!='} "${value}"`,
+              matches: (facts) => facts[key].some((it) => (it === value) === is),
+            },
+    ),
   );
   const nested = (part: fc.Arbitrary<RandomFilter>) =>
     fc.oneof(

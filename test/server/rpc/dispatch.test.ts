@@ -70,6 +70,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'acl.write': [managers, { command: { kind: 'acl.policy.delete', v: 1, id: 'x' } }],
   'agent.maintenance': [managers, { node, service: '', enable: true, reason: '' }],
   'agent.output': [ownNode, { node, checks: ['serfHealth'] }],
+  'agent.ping': [servers, { node }],
   'agent.run': [managers, { node, check: 'x' }],
   'agent.token': [servers, {}],
   'agent.uptime': [servers, { node }],

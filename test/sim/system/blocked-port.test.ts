@@ -4,6 +4,17 @@ import { knownServers } from '../../../agent/server-client/known-servers.ts';
 import { allTraffic } from '../machine/firewall.ts';
 import { WholeSystem } from './cluster.ts';
 import { notConverged } from './convergence.ts';
+import type { SystemHost } from './host.ts';
+
+const gossipPort = { traffic: allTraffic.filter((traffic) => traffic !== 'rpc') };
+
+function serverOf({ servers }: WholeSystem, agent: SystemHost): SystemHost {
+  return servers.find(({ name }) => name === agent.api!.poolStatus()!.used?.name)!;
+}
+
+function failedNodes({ referenceLog }: WholeSystem): string[] {
+  return referenceLog.events.filter(({ Kind }) => Kind === 'node.failed').map(({ Node }) => Node);
+}
 
 test('a host whose gossip works but whose RPC port is blocked has a warning until it syncs, and no other host has one', async () => {
   const system = await WholeSystem.create({ seed: 'blocked', servers: 3, agents: 3 });
@@ -50,17 +61,54 @@ test('an agent in its first run whose gossip port is blocked changes to another 
   system.start();
   await system.clock.settleFor(10_000);
   const agent = system.clients[0]!;
-  const usedServer = () => system.servers.find(({ name }) => name === agent.api!.poolStatus()!.used?.name);
-  system.split([agent], { traffic: allTraffic.filter((traffic) => traffic !== 'rpc') });
+  system.split([agent], gossipPort);
   await system.clock.settleFor(120_000);
   expect(knownServers(agent.api!.membership, 'dc1')).toEqual([]);
-  const killed = usedServer()!;
+  const killed = serverOf(system, agent);
   killed.end('kill');
   await system.clock.settleFor(20_000);
-  const failed = system.referenceLog.events.filter(({ Kind }) => Kind === 'node.failed');
-  expect(failed.map(({ Node }) => Node)).toEqual([killed.name]);
-  expect(usedServer()).toBeDefined();
+  expect(failedNodes(system)).toEqual([killed.name]);
+  expect(serverOf(system, agent)).toBeDefined();
   expect(system.violations.list).toEqual([]);
+});
+
+test.each([0, 3_000, 200_000])(
+  'an agent does not fail when its server loses power %i ms after its gossip port was blocked',
+  async (afterMs) => {
+    const system = await WholeSystem.create({ seed: 'silent server', servers: 3, agents: 3 });
+    system.start();
+    await system.clock.settleFor(30_000);
+    const agent = system.clients[0]!;
+    system.split([agent], gossipPort);
+    await system.clock.settleFor(afterMs);
+    const server = serverOf(system, agent);
+    system.split([server]);
+    server.end('power');
+    await system.clock.settleFor(60_000);
+    expect(failedNodes(system)).toEqual([server.name]);
+    expect(system.violations.list).toEqual([]);
+  },
+);
+
+test('an agent that has moved and gossips with one server only does not fail when its server loses power', async () => {
+  const system = await WholeSystem.create({ seed: 'moved', servers: 3, agents: 3 });
+  system.start();
+  await system.clock.settleFor(30_000);
+  const agent = system.clients[0]!;
+  // The other clients answer its probes, so it learns of the fault only from the pings of its server.
+  const server = serverOf(system, agent);
+  const others = system.servers.filter((each) => each !== server);
+  agent.end('kill');
+  agent.host.move(system.newSite());
+  system.cut([server, ...system.clients], others, gossipPort);
+  agent.start();
+  await system.clock.settleFor(40_000);
+  const used = serverOf(system, agent);
+  const before = failedNodes(system).length;
+  system.split([used]);
+  used.end('power');
+  await system.clock.settleFor(60_000);
+  expect(failedNodes(system).slice(before)).toEqual([used.name]);
 });
 
 test('calls do not wait for silent servers that are failed in gossip', async () => {

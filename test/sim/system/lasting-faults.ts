@@ -21,6 +21,7 @@ export const lastingShares = {
   loss: 1,
   reject: 2,
   blockUdp: 1,
+  blockGossip: 1,
   sizeLimit: 1,
   fullDisk: 1,
   blockReceivers: 1,
@@ -86,6 +87,10 @@ export class LastingFaults {
 
   blockUdp(): LastingFault {
     return this.#cut('UDP blocked', this.#allOrSides(), { traffic: ['gossip-udp'] });
+  }
+
+  blockGossip(): LastingFault {
+    return this.#cut('gossip port blocked', this.#anySides(), { traffic: ['gossip-udp', 'gossip-tcp'] });
   }
 
   sizeLimit(): LastingFault {
