@@ -124,6 +124,7 @@ export class Server {
       notify: ports.notify ?? noNotifications,
       otherServers: () => this.#others(),
       rpc,
+      isConnected: (id) => this.#transport.peerConnections.isConnected(id),
       agents: (nodeId) => this.#transport.agents(nodeId),
       bootstrapStatus: () => ({
         ...this.#bootstrap.status(),

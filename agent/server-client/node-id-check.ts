@@ -107,8 +107,10 @@ export class NodeIdCheck {
     // Servers need no token, so two that start at the same time compare their ages in any case.
     if (!isVerified && !isServer) return { holder };
     if (this.#confirmed || isOlder(own, claim, sameStartMs[isServer ? 'server' : 'client'])) {
+      // The network may have held back a claim of the previous process on this host.
+      const isFromBeforeStart = claim.atMs < own.atMs - own.runningMs;
       // The other agent asks several servers, and each of them asks this one.
-      if (isVerified && claim.instance !== this.#lastCopy) this.#ports.onCopy(claim);
+      if (isVerified && !isFromBeforeStart && claim.instance !== this.#lastCopy) this.#ports.onCopy(claim);
       this.#lastCopy = claim.instance;
       return { holder };
     }
@@ -213,7 +215,8 @@ export class NodeIdCheck {
 
   #claim(): NodeIdClaim {
     const { clock, nodeId, node, address } = this.#ports;
-    return { nodeId, node, address, instance: this.#instance, runningMs: clock.nowMs() - this.#startedMs };
+    const runningMs = clock.nowMs() - this.#startedMs;
+    return { nodeId, node, address, instance: this.#instance, runningMs, atMs: clock.wallMs() };
   }
 
   #askIn(delayMs: number): void {

@@ -15,8 +15,9 @@ export interface WatchFacts {
   /** Something was observed after the last verification began. */
   readonly hasNews: boolean;
   readonly reachedAgoMs: number;
-  /** For how long all verifications have been `silent`. */
+  /** For how long, and how many times in a row, the verifications have been `silent`. */
   readonly silentMs: number;
+  readonly silentCount: number;
   /** Since the last change in the leader's member list, or since the doubt began. */
   readonly changedAgoMs: number;
   /** The node id with which an agent that has the rights to this name has just called; '' if none has. */

@@ -26,7 +26,8 @@ export class NodeWatch {
   #verification: Verification | null = null;
   #verifiedMs = never;
   #reachedMs = never;
-  #silentSinceMs: number | null = null;
+  #silentSinceMs = never;
+  #silentCount = 0;
   #changedMs: number;
   #call = { nodeId: '', atMs: never };
   #hasNews = false;
@@ -62,7 +63,8 @@ export class NodeWatch {
       this.#verification = verification;
       this.#verifiedMs = this.#clock.nowMs();
       if (verification.outcome === 'reached') this.#reachedMs = startedMs;
-      this.#silentSinceMs = verification.outcome === 'silent' ? (this.#silentSinceMs ?? startedMs) : null;
+      if (this.#silentCount === 0) this.#silentSinceMs = startedMs;
+      this.#silentCount = verification.outcome === 'silent' ? this.#silentCount + 1 : 0;
     };
   }
 
@@ -75,7 +77,7 @@ export class NodeWatch {
       }
       this.#verification = null;
       this.#verifiedMs = never;
-      this.#silentSinceMs = null;
+      this.#silentCount = 0;
     };
   }
 
@@ -95,7 +97,8 @@ export class NodeWatch {
       verifiedAgoMs,
       hasNews: this.#hasNews,
       reachedAgoMs: nowMs - this.#reachedMs,
-      silentMs: this.#silentSinceMs === null ? 0 : this.#verifiedMs - this.#silentSinceMs,
+      silentMs: this.#silentCount === 0 ? 0 : this.#verifiedMs - this.#silentSinceMs,
+      silentCount: this.#silentCount,
       changedAgoMs: nowMs - this.#changedMs,
       callerId: nowMs - this.#call.atMs < callMs ? this.#call.nodeId : '',
     };

@@ -8,7 +8,7 @@ export interface PingContext {
   readonly clock: Clock;
   readonly gossip: GossipView;
   /** One call on each RPC connection of the agent to this server. */
-  callAgent(): ReadonlyArray<Promise<void>>;
+  callAgent(): ReadonlyArray<Promise<unknown>>;
 }
 
 interface Target {

@@ -84,6 +84,11 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
     ({ row, member }) => write(failCommand(row, { Reason: `node id ${member?.id} took the name over` })),
   ],
   [
+    'one verification without an answer may be due to packet loss',
+    needsSecondVerification,
+    (facts) => verifyEvery(soonMs, facts),
+  ],
+  [
     'the evidence may be on its way',
     awaitsEvidence,
     ({ changedAgoMs }) => wait(evidenceWaitMs - changedAgoMs),
@@ -184,6 +189,15 @@ function verifyEvery(intervalMs: number, facts: RowFacts): Decision {
   const { row, hasNews, verifiedAgoMs } = facts;
   if (!hasNews && verifiedAgoMs < intervalMs) return wait(intervalMs - verifiedAgoMs);
   return { action: 'verify', isUrgent: row.state === 'alive' ? currentExits(facts).length > 0 : hasNews };
+}
+
+/** A suspect has usually had both before its failure. */
+function needsSecondVerification(facts: RowFacts): boolean {
+  const isRefused = facts.verification?.answers.every(({ result }) => result === 'refused');
+  const hasAnnouncedExit = currentExits(facts).some(
+    ({ state, observer }) => state === 'left' || observer === facts.row.name,
+  );
+  return facts.silentCount < 2 && !isRefused && !hasAnnouncedExit;
 }
 
 function awaitsEvidence(facts: RowFacts): boolean {

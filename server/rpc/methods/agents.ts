@@ -20,8 +20,17 @@ const workTimeoutMs = 60_000;
 const detourMs = 500;
 
 export const agentMethods = defineMethods(agentRpc, {
-  // Servers call these two on agents, and never pass them on.
-  'agent.ping': { access: 'servers', runsOn: 'any', idempotency: 'read', handle: () => ({}) },
+  // A server answers for its own agent. After a rename, it has the same id, but the old name is gone.
+  'agent.ping': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: ({ node }, { context }) => {
+      if (node !== context.name) throw noConnection(node);
+      return {};
+    },
+  },
+  // Only agents have a token.
   'agent.token': { access: 'servers', runsOn: 'any', idempotency: 'read', handle: () => ({ secret: '' }) },
   'agent.output': {
     access: ({ node, checks }, request) => requireChecksRead(node, checks, request),

@@ -30,6 +30,8 @@ export interface MethodContext {
   /** All other servers, the leader first. */
   otherServers(): readonly ServerId[];
   rpc(server: ServerId): Rpc;
+  /** Whether this server has a connection to that one. Otherwise a call may wait for one. */
+  isConnected(server: ServerId): boolean;
   /** Connections that state this node id, newest first. More than one when a data directory was copied. */
   agents(nodeId: string): readonly AgentConnection[];
   bootstrapStatus(): BootstrapStatus;

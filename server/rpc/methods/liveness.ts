@@ -1,10 +1,11 @@
 /** Observations of agents for the leader, and the probes with which it verifies them. */
+import type { Rpc } from '../../../proto/rpc.ts';
 import { livenessRpc, type Observation } from '../../../proto/schema/rpc/liveness.ts';
 import { aged, observationOf } from '../../liveness/observation.ts';
 import { pingNode } from '../../liveness/ping-node.ts';
 import { type Caller, requireAgent, verifyAgent } from '../caller.ts';
 import { defineMethods } from '../method.ts';
-import { leaderTasksOf } from './context.ts';
+import { leaderTasksOf, type MethodContext } from './context.ts';
 
 /** A running agent answers from memory. */
 const agentTimeoutMs = 1_000;
@@ -30,11 +31,7 @@ export const livenessMethods = defineMethods(livenessRpc, {
     idempotency: 'read',
     handle: async ({ node, nodeId, ping }, { context }) => {
       const { clock, gossip, name } = context;
-      const callAgent = () =>
-        context.agents(nodeId).map(async (agent) => {
-          await verifyAgent(context, agent, { node, nodeId });
-          await agent.call('agent.ping', { node }, { timeoutMs: agentTimeoutMs });
-        });
+      const callAgent = () => pingConnections(context, { node, nodeId });
       const result = ping && (await pingNode({ clock, gossip, callAgent }, { node, nodeId, address: ping }));
       const member = gossip.member(node);
       return {
@@ -46,6 +43,17 @@ export const livenessMethods = defineMethods(livenessRpc, {
     },
   },
 });
+
+/** One call on each connection of the node to this server. The agent of another server has that server's connection. */
+function pingConnections(
+  context: MethodContext,
+  target: { node: string; nodeId: string },
+): Promise<unknown>[] {
+  const { node, nodeId } = target;
+  const ping = (rpc: Pick<Rpc, 'call'>) => rpc.call('agent.ping', { node }, { timeoutMs: agentTimeoutMs });
+  const calls = context.agents(nodeId).map((agent) => verifyAgent(context, agent, target).then(ping));
+  return context.isConnected(nodeId) ? [...calls, ping(context.rpc(nodeId))] : calls;
+}
 
 /** Any agent may report on any node, but not in the name of another agent. */
 function requireOwnObservations(caller: Caller, observations: readonly Observation[]): void {

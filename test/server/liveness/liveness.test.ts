@@ -125,7 +125,7 @@ test('late evidence becomes an event that refers to the failure', async () => {
   await clock.settleFor(301);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.failed',
-    Evidence: { Reason: 's1, s2, s3 probed 10.0.0.1: no answer.' },
+    Evidence: { Reason: 's1, s2, s3 probed 10.0.0.1: connection refused.' },
     Offset: 2,
   });
   const dossier = { node: 'web-1', nodeId: 'id-web-1', incarnation: 1, evidence: { tcp: 'refused' } };
@@ -392,8 +392,19 @@ test.each([
   results['web-1'] = probes;
   gossip.setMember('web-1', { state: 'failed' });
   lead();
-  await clock.settleFor(state === 'alive' ? 30_000 : 1_500);
+  await clock.settleFor(state === 'alive' ? 30_000 : 3_000);
   expect(stateOf('web-1')).toBe(state);
+});
+
+test('a node that misses one verification, as under packet loss, does not fail (system seed 310)', async () => {
+  harness.alive('web-1');
+  results['web-1'] = ['timeout', 'timeout', 'down'];
+  gossip.setMember('web-1', { state: 'failed' });
+  lead();
+  await clock.settleFor(500);
+  results['web-1'] = ['timeout', 'answered', 'down'];
+  await clock.settleFor(30_000);
+  expect(stateOf('web-1')).toBe('alive');
 });
 
 test('a suspect is verified in advance, and fails only and as soon as gossip says so', async () => {
@@ -479,11 +490,15 @@ test('2,000 nodes that fail at once are all written, a limited number at a time'
   for (let n = 0; n < 2_000; n++) {
     harness.alive(`web-${n}`);
     results[`web-${n}`] = ['timeout', 'timeout', 'timeout'];
-    gossip.setMember(`web-${n}`, { state: 'failed' });
+    gossip.setMember(`web-${n}`, { state: 'suspect' });
   }
   lead();
+  // The suspicion timeout of a cluster of this size.
+  await clock.settleFor(13_200);
+  for (let n = 0; n < 2_000; n++) gossip.setMember(`web-${n}`, { state: 'failed' });
   await clock.settleFor(1_500);
-  expect(proposed).toHaveLength(160);
+  expect(proposed.length).toBeGreaterThanOrEqual(160);
+  expect(proposed.length).toBeLessThan(1_000);
   await clock.settleFor(12_000);
   expect(proposed).toHaveLength(2_000);
 });

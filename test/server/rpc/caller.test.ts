@@ -82,7 +82,14 @@ async function start(token = 'a1') {
 
 const idOf = ({ api }: SystemHost) => api!.facts.nodeId;
 const claimOf = (node: string, nodeId: string) => ({
-  claim: { node, nodeId, address: '192.0.2.1', instance: 'other', runningMs: 0 },
+  claim: {
+    node,
+    nodeId,
+    address: '192.0.2.1',
+    instance: 'other',
+    runningMs: 0,
+    atMs: Number.MAX_SAFE_INTEGER,
+  },
   isVerified: true,
 });
 

@@ -59,7 +59,7 @@ const config = {
   serverStabilizationTimeMs: 0,
 };
 const deregister = { kind: 'catalog.deregister', v: 1, node, serviceId: '', checkId: 'x' } as const;
-const claim = { ...member, address: '', instance: '', runningMs: 0 };
+const claim = { ...member, address: '', instance: '', runningMs: 0, atMs: 0 };
 
 /** Who is not refused, and valid parameters. What a read returns to a token is tested with its method. */
 const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {

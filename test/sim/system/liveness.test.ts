@@ -55,6 +55,14 @@ test('a host whose gossip port is blocked has a warning, and fails when it dies'
   expect(await eventsAfter(9_000)).toContain('node.failed a1');
 });
 
+test('a server that is cut from the leader and from gossip does not fail while another server is connected to it', async () => {
+  const { system, eventsAfter } = await start();
+  const follower = system.servers.find((server) => server !== system.leader)!;
+  system.split([follower], { traffic: ['gossip-udp', 'gossip-tcp'] });
+  system.cut([follower], [system.leader!]);
+  expect(await eventsAfter(60_000)).not.toContain(`node.failed ${follower.name}`);
+});
+
 test('a killed agent is logged as soon as the second for a restart has passed', async () => {
   const { system, eventsAfter, a1 } = await start();
   a1.end('kill');
