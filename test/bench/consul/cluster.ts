@@ -69,13 +69,14 @@ export class Cluster {
     for (let count = 0; count < (this.#options.clients ?? 3); count++) await this.addClient();
   }
 
-  /** Resolves when the new client agent is in the catalog. */
-  async addClient(): Promise<Agent> {
-    const agent = this.#spawn(false);
-    await until(`an agent of ${this.name} has joined`, async () => {
+  /** Resolves when the new client agent is in the catalog. `settings` are more keys of its configuration. */
+  async addClient(settings: object = {}): Promise<Agent> {
+    const agent = this.#spawn(false, settings);
+    const row = async () => {
       const response = await fetch(`http://${host}:${this.#firstPort}/v1/catalog/node/n${agent.port}`);
       return (await response.json()) ?? undefined;
-    });
+    };
+    await until(`an agent of ${this.name} has joined`, row, 120_000);
     return agent;
   }
 
@@ -90,7 +91,7 @@ export class Cluster {
     await Promise.all(this.#agents.map(({ program }) => program.stop()));
   }
 
-  #spawn(server: boolean): Agent {
+  #spawn(server: boolean, settings: object = {}): Agent {
     const port = this.#firstPort + portsPerAgent * this.#agents.length;
     const isConsul = this.name === 'consul';
     const file = join(this.#folder, `${port}.json`);
@@ -111,6 +112,7 @@ export class Cluster {
       log_level: 'error',
       limits: { http_max_conns_per_client: 15_000 },
       ...(isConsul && { disable_update_check: true, performance: { raft_multiplier: 1 } }),
+      ...settings,
     };
     writeFileSync(file, JSON.stringify(config));
     const { tree = ownTree, nodeFlags = [] } = this.#options;

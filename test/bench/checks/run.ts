@@ -1,0 +1,155 @@
+/**
+ * What a client agent with many checks costs: rollcall, Consul (`CONSUL`, or the program in PATH) and a bare Node.js program, all at the
+ * same time and with the same service. Each agent has its own three servers, which are not counted. The outputs differ in every run.
+ *
+ * CPU time is printed without and with the scripts, which cost the same for all. Memory is the mean VmRSS. Both include helper processes.
+ *
+ *     npm run build && node dist/test/bench/checks/run.js [options]
+ *
+ *     --products A,B   `rollcall`, `consul`, `bare`, `bare-execa`, or the path of another built checkout; default: the first three
+ *     --http 2000      every 10 s
+ *     --scripts 100    every 5 s
+ *     --https          with a certificate that is verified
+ *     --host 127.0.0.1 or localhost
+ *     --body-bytes 100
+ *     --api            registers the checks through the HTTP API, not in a file
+ *     --warm-up 60  --seconds 60
+ *     --port 17000     the first of 20 ports for each product
+ *     --profile FOLDER rollcall's agents write CPU profiles there
+ */
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { Cluster, put } from '../consul/cluster.ts';
+import { nodeFlagsOfService } from '../service-flags.ts';
+import { childrenCpuMs, childrenOf, cpuMs, machineLine, rssMiB } from '../support/figures.ts';
+import { Program, temporaryFolder } from '../support/program.ts';
+import { startService, tlsFile } from './service.ts';
+
+const { values } = parseArgs({
+  options: {
+    products: { type: 'string', default: 'rollcall,consul,bare' },
+    http: { type: 'string', default: '2000' },
+    scripts: { type: 'string', default: '100' },
+    https: { type: 'boolean', default: false },
+    host: { type: 'string', default: '127.0.0.1' },
+    'body-bytes': { type: 'string', default: '100' },
+    api: { type: 'boolean' },
+    'warm-up': { type: 'string', default: '60' },
+    seconds: { type: 'string', default: '60' },
+    port: { type: 'string', default: '17000' },
+    profile: { type: 'string' },
+  },
+});
+const folder = temporaryFolder();
+const products = values.products.split(',');
+const seconds = Number(values.seconds);
+const service = await startService(values.https, Number(values['body-bytes']));
+const script = join(folder, 'check.sh');
+writeFileSync(script, '#!/bin/sh\necho "OK: process $$ | pid=$$"\n', { mode: 0o755 });
+if (values.https) process.env.SSL_CERT_FILE = tlsFile('ca.pem');
+
+function checksOf(product: number) {
+  const origin = `${values.https ? 'https' : 'http'}://${values.host}:${service.port}`;
+  const many = <Check>(count: string, check: (at: number) => Check) =>
+    Array.from({ length: Number(count) }, (_, at) => check(at));
+  return [
+    ...many(values.http, (at) => ({
+      name: `http-${at}`,
+      http: `${origin}/${product}/${at}`,
+      interval: '10s',
+    })),
+    ...many(values.scripts, (at) => ({ name: `script-${at}`, args: [script], interval: '5s' })),
+  ];
+}
+
+interface Started {
+  readonly program: Program;
+  /** Number of checks that do not pass. */
+  failing(): Promise<number>;
+}
+
+async function start(product: string, at: number): Promise<Started> {
+  const checks = checksOf(at);
+  if (product === 'bare' || product === 'bare-execa') {
+    const file = join(folder, `${product}.json`);
+    writeFileSync(file, JSON.stringify(checks));
+    const bare = fileURLToPath(new URL('bare.js', import.meta.url));
+    const program = new Program(process.execPath, [...nodeFlagsOfService(), bare, file, product]);
+    return { program, failing: async () => 0 };
+  }
+  const cluster = new Cluster(
+    product === 'consul' ? product : 'rollcall',
+    mkdtempSync(`${folder}/`),
+    Number(values.port) + 20 * at,
+    {
+      clients: 0,
+      tree: product.includes('/') ? product : undefined,
+      nodeFlags: values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`],
+    },
+  );
+  await cluster.start();
+  const agent = await cluster.addClient(
+    values.api ? { enable_script_checks: true } : { enable_local_script_checks: true, checks },
+  );
+  if (values.api) for (const check of checks) await put(agent, '/v1/agent/check/register', check);
+  const failing = async () => {
+    const response = await fetch(`http://127.0.0.1:${agent.port}/v1/agent/checks`);
+    const rows = Object.values((await response.json()) as Record<string, { Status: string }>);
+    return checks.length - rows.filter(({ Status }) => Status === 'passing').length;
+  };
+  return { program: agent.program, failing };
+}
+
+const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0);
+
+/** `pids` are the agent and its helpers. */
+async function measure(pids: readonly number[], product: number) {
+  const counters = () => ({
+    ownMs: sum(pids.map(cpuMs)),
+    scriptsMs: sum(pids.map(childrenCpuMs)),
+    requests: service.requestsOf(product),
+  });
+  const before = counters();
+  const memory: number[] = [];
+  while (memory.length < seconds) memory.push(sum((await pause(1_000, pids)).map(rssMiB)));
+  const after = counters();
+  const ownMs = after.ownMs - before.ownMs;
+  return {
+    'requests a second': (after.requests - before.requests) / seconds,
+    'CPU, % of a core': ownMs / seconds / 10,
+    'CPU with the scripts, % of a core': (ownMs + after.scriptsMs - before.scriptsMs) / seconds / 10,
+    'memory, MiB': sum(memory) / seconds,
+  };
+}
+
+/** Child processes that live longer than a script. */
+async function helpersOf(pid: number): Promise<number[]> {
+  const before = childrenOf(pid);
+  await pause(2_000);
+  return childrenOf(pid).filter((child) => before.includes(child));
+}
+
+console.log(machineLine());
+const started = await Promise.all(products.map(start));
+await pause(Number(values['warm-up']) * 1_000);
+const results = await Promise.all(
+  started.map(async ({ program: { pid } }, at) => measure([pid, ...(await helpersOf(pid))], at)),
+);
+const consul = results[products.indexOf('consul')];
+for (const [at, result] of results.entries()) {
+  for (const what of Object.keys(result) as Array<keyof typeof result>) {
+    const ratio =
+      consul?.[what] && consul !== result ? ` (${(result[what] / consul[what]).toFixed(2)}× Consul)` : '';
+    console.log(`${products[at]}: ${what}: ${Number(result[what].toPrecision(3))}${ratio}`);
+  }
+  const failing = await started[at]!.failing();
+  if (failing === 0) continue;
+  console.log(`${products[at]}: the figures are not valid, because ${failing} checks do not pass`);
+  process.exitCode = 1;
+}
+// Node.js writes a profile when it exits.
+if (values.profile !== undefined) await Promise.all(started.map(({ program }) => program.stop('SIGTERM')));
+process.exit();
