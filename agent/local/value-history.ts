@@ -12,6 +12,11 @@ import type { ValueSeries } from '../../proto/rpc.ts';
 /** Of one check; further metrics are not kept. */
 const valuesPerCheckMax = 20;
 const valuesMax = 500;
+/**
+ * When there is no room, a new value replaces only one that was not measured for this long. Otherwise the values of an agent with
+ * more checks would replace each other in turn, and none would have a history.
+ */
+const unusedMsMin = 3_600_000;
 /** Two hours in minutes, and a day in steps of ten minutes. */
 const resolutions = [
   { stepMs: 60_000, steps: 120 },
@@ -23,6 +28,7 @@ interface Value {
   readonly name: string;
   readonly rings: readonly Ring[];
   latest: Pick<Metric, 'unit' | 'warning' | 'critical'>;
+  measuredWallMs: number;
 }
 
 export class ValueHistory {
@@ -43,16 +49,26 @@ export class ValueHistory {
 
   #add(check: string, { name, value, unit, warning, critical }: Omit<Metric, 'min' | 'max'>): void {
     const key = `${check}\n${name}`;
+    const wallMs = this.#clock.wallMs();
+    if (!this.#values.has(key) && !this.#hasRoom(wallMs)) return;
     const latest = { unit, warning, critical };
     const known = this.#values.get(key) ?? {
       check,
       name,
       latest,
+      measuredWallMs: wallMs,
       rings: resolutions.map(({ stepMs, steps }) => new Ring(stepMs, steps)),
     };
     known.latest = latest;
+    known.measuredWallMs = wallMs;
     this.#values.set(key, known);
-    for (const ring of known.rings) ring.add(this.#clock.wallMs(), value);
+    for (const ring of known.rings) ring.add(wallMs, value);
+  }
+
+  #hasRoom(wallMs: number): boolean {
+    if (this.#values.size < valuesMax) return true;
+    const [oldest] = this.#values.rvalues();
+    return Math.abs(wallMs - oldest!.measuredWallMs) >= unusedMsMin;
   }
 
   /** The time of the runs comes first, with the name `''`. */

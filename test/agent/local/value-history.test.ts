@@ -68,10 +68,17 @@ test('values that were measured before the clock was set back do not mix with ne
   ]);
 });
 
-test('the number of values is limited, and the one that was measured last stays', () => {
-  const { history, run } = historyAt(startMs);
+test('the number of values is limited, and a new one replaces only one that is no longer measured', () => {
+  const { clock, history, run } = historyAt(startMs);
   const metrics = Array.from({ length: 100 }, (_, at) => ({ name: `m${at}`, value: at }));
-  for (let check = 0; check < 40; check++) run(`check-${check}`, 1, metrics);
+  for (let minute = 0; minute < 90; minute++) {
+    for (let check = 0; check < 40; check++) run(`check-${check}`, 1, metrics);
+    clock.nowMs += minuteMs;
+  }
+  expect(history.of('check-0').map(({ periods }) => periods[0]!.points.length)).toEqual(Array(20).fill(90));
+  expect(history.of('check-39')).toEqual([]);
+  clock.nowMs += 60 * minuteMs;
+  run('check-39', 1, metrics);
   expect(history.of('check-0')).toEqual([]);
   expect(history.of('check-39')).toHaveLength(20);
 });
