@@ -2,6 +2,7 @@
  * Limits how many checks run at the same time, in total and per class. A class stands for the resource that a run mostly uses.
  * Runs start in the order in which they were requested, but runs of a full class do not delay other classes.
  */
+import type { LightAbortSignal } from '../proto/light-abort.ts';
 
 export type RunClass = 'process' | 'network' | 'host';
 
@@ -38,20 +39,20 @@ export class ConcurrencyLimiter {
     return this.#waiting.process.size + this.#waiting.network.size + this.#waiting.host.size;
   }
 
+  /** Takes a slot if one is free; otherwise null. The caller must call the returned function once: it frees the slot. */
+  tryAcquire(runClass: RunClass): (() => void) | null {
+    // No waiting run is overtaken: a run only waits while it has no free slot.
+    const isFree = this.running < this.#limits.runsMax && this.#hasRoom(runClass);
+    return isFree ? this.#take(runClass) : null;
+  }
+
   /**
    * Resolves when a run may start, or when the signal aborts before that. The caller must call the returned function once, in
    * both cases: it frees the slot.
    */
-  acquire(runClass: RunClass, signal: AbortSignal): Promise<() => void> {
+  acquire(runClass: RunClass, signal: LightAbortSignal): Promise<() => void> {
     return new Promise((resolve) => {
-      const start = () => {
-        this.#running[runClass]++;
-        resolve(() => {
-          this.#running[runClass]--;
-          this.#startWaiting();
-        });
-      };
-      const waiter = { order: this.#requests++, start };
+      const waiter = { order: this.#requests++, start: () => resolve(this.#take(runClass)) };
       this.#waiting[runClass].add(waiter);
       signal.addEventListener('abort', () => {
         if (this.#waiting[runClass].delete(waiter)) resolve(() => {});
@@ -60,8 +61,20 @@ export class ConcurrencyLimiter {
     });
   }
 
+  #take(runClass: RunClass): () => void {
+    this.#running[runClass]++;
+    return () => {
+      this.#running[runClass]--;
+      this.#startWaiting();
+    };
+  }
+
+  #hasRoom(runClass: RunClass): boolean {
+    return this.#running[runClass] < this.#limits.runsMaxByClass[runClass];
+  }
+
   #startWaiting(): void {
-    while (this.running < this.#limits.runsMax) {
+    while (this.waiting > 0 && this.running < this.#limits.runsMax) {
       const runClass = this.#nextClass();
       if (runClass === undefined) return;
       const [waiter] = this.#waiting[runClass];
@@ -75,7 +88,7 @@ export class ConcurrencyLimiter {
     const firstOrder = (runClass: RunClass) => this.#waiting[runClass].values().next().value!.order;
     return (['process', 'network', 'host'] as const)
       .filter((runClass) => this.#waiting[runClass].size > 0)
-      .filter((runClass) => this.#running[runClass] < this.#limits.runsMaxByClass[runClass])
+      .filter((runClass) => this.#hasRoom(runClass))
       .toSorted((one, other) => firstOrder(one) - firstOrder(other))[0];
   }
 }

@@ -3,17 +3,21 @@
 import { assert } from '../proto/assert.ts';
 
 const decoder = new TextDecoder('utf-8');
+const noBytes = new Uint8Array();
 
 /** Keeps the first and the last bytes of an output, at most `bytesMax` together. The line that marks the cut is extra. */
 export class OutputBuffer {
-  readonly #head: Uint8Array;
-  readonly #tail: Uint8Array;
+  readonly #headBytesMax: number;
+  readonly #tailBytesMax: number;
+  /** Both grow with the output, which is usually far below the limit. */
+  #head = noBytes;
+  #tail = noBytes;
   #total = 0;
 
   constructor(bytesMax: number) {
     assert(bytesMax > 0, 'an output buffer needs a size');
-    this.#head = new Uint8Array(Math.floor(bytesMax / 2));
-    this.#tail = new Uint8Array(bytesMax - this.#head.length);
+    this.#headBytesMax = Math.floor(bytesMax / 2);
+    this.#tailBytesMax = bytesMax - this.#headBytesMax;
   }
 
   /** Number of bytes that were pushed. */
@@ -22,14 +26,25 @@ export class OutputBuffer {
   }
 
   push(chunk: Uint8Array): void {
-    const forHead = chunk.subarray(0, Math.max(0, this.#head.length - this.#total));
-    if (forHead.length > 0) this.#head.set(forHead, this.#total);
+    const forHead = chunk.subarray(0, Math.max(0, this.#headBytesMax - this.#total));
+    if (forHead.length > 0) this.#pushHead(forHead);
     this.#total += forHead.length;
     if (chunk.length > forHead.length) this.#pushTail(chunk.subarray(forHead.length));
   }
 
+  #pushHead(chunk: Uint8Array): void {
+    const needed = this.#total + chunk.length;
+    if (needed > this.#head.length) {
+      const larger = new Uint8Array(Math.min(this.#headBytesMax, 2 * needed));
+      larger.set(this.#head);
+      this.#head = larger;
+    }
+    this.#head.set(chunk, this.#total);
+  }
+
   /** The tail is a ring buffer. */
   #pushTail(chunk: Uint8Array): void {
+    if (this.#tail === noBytes) this.#tail = new Uint8Array(this.#tailBytesMax);
     const size = this.#tail.length;
     const skipped = Math.max(0, chunk.length - size);
     const kept = chunk.subarray(skipped);

@@ -1,10 +1,13 @@
 /** Runs one check by its schedule, and never twice at the same time. */
+
 import type { Clock, Timer } from '../proto/host.ts';
+import { LightAbortController } from '../proto/light-abort.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import type { RunReport } from './reports.ts';
 import { runOnce } from './run-once.ts';
 import { type CheckSchedule, firstStartMs, nextStartMs } from './schedule.ts';
+import type { SharedTimers } from './shared-timers.ts';
 import type { CheckState } from './status-machine.ts';
 import type { CheckResult, CheckTypes } from './types/check-type.ts';
 
@@ -17,13 +20,18 @@ export interface RunLoopOptions {
   readonly clock: Clock;
   readonly checkTypes: CheckTypes;
   readonly limiter: ConcurrencyLimiter;
+  readonly timers: SharedTimers;
   outputBytesMax(): number;
   /** Returns the new state of the check, on which the time of the next run depends. */
   onResult(report: RunReport): CheckState;
+  /** Called after `onResult`, when the next run is scheduled. */
+  onScheduled(): void;
+  /** Called when a run that was due at this time must wait for the limiter. */
+  onWaiting(dueMs: number): void;
 }
 
 interface Run {
-  readonly abort: AbortController;
+  readonly abort: LightAbortController;
   /** It does not wait for the limiter any more. */
   hasStarted: boolean;
   result: Promise<CheckResult | null>;
@@ -33,6 +41,7 @@ export class RunLoop {
   readonly #options: RunLoopOptions;
   #run: Run | null = null;
   #timer: Timer | null = null;
+  #nextStartMs = Number.POSITIVE_INFINITY;
   #stopped = false;
 
   constructor(options: RunLoopOptions) {
@@ -42,6 +51,11 @@ export class RunLoop {
   /** False while a run waits for the limiter. */
   get isRunning(): boolean {
     return this.#run?.hasStarted ?? false;
+  }
+
+  /** Time of the next run on the monotonic clock; Infinity when none is scheduled. */
+  get nextStartMs(): number {
+    return this.#run === null ? this.#nextStartMs : Number.POSITIVE_INFINITY;
   }
 
   start(): void {
@@ -64,19 +78,20 @@ export class RunLoop {
   }
 
   #schedule(atMs: number): void {
-    const { schedule, clock } = this.#options;
+    const { schedule, clock, timers } = this.#options;
     this.#timer?.cancel();
+    this.#nextStartMs = atMs;
     if (this.#stopped || atMs === Number.POSITIVE_INFINITY) return;
-    const delayMs = Math.max(0, atMs - clock.nowMs());
-    const mustRefresh = schedule.nextCronMs !== null && delayMs > cronRefreshMs;
-    this.#timer = clock.after(mustRefresh ? cronRefreshMs : delayMs, () => {
-      if (mustRefresh) this.start();
-      else if (this.#run === null) this.#start(atMs);
-    });
+    const mustRefresh = schedule.nextCronMs !== null && atMs - clock.nowMs() > cronRefreshMs;
+    this.#timer = mustRefresh ? clock.after(cronRefreshMs, () => this.start()) : timers.at(atMs, this.#onDue);
   }
 
+  readonly #onDue = () => {
+    if (this.#run === null) this.#start(this.#nextStartMs);
+  };
+
   #start(scheduledAtMs: number): Run {
-    const run: Run = { abort: new AbortController(), hasStarted: false, result: Promise.resolve(null) };
+    const run: Run = { abort: new LightAbortController(), hasStarted: false, result: Promise.resolve(null) };
     this.#run = run;
     run.result = this.#execute(run, scheduledAtMs);
     return run;
@@ -85,7 +100,12 @@ export class RunLoop {
   async #execute(run: Run, scheduledAtMs: number): Promise<CheckResult | null> {
     const { definition, schedule, clock, checkTypes, limiter, outputBytesMax, onResult } = this.#options;
     const { signal } = run.abort;
-    const release = await limiter.acquire(checkTypes.classOf(definition.spec.type), signal);
+    const runClass = checkTypes.classOf(definition.spec.type);
+    let release = limiter.tryAcquire(runClass);
+    if (release === null) {
+      this.#options.onWaiting(scheduledAtMs);
+      release = await limiter.acquire(runClass, signal);
+    }
     run.hasStarted = true;
     const startedAtMs = clock.nowMs();
     const result = signal.aborted
@@ -98,6 +118,7 @@ export class RunLoop {
     const startDelayMs = Math.max(0, startedAtMs - scheduledAtMs);
     const state = onResult({ definition, result, durationMs, startDelayMs });
     this.#schedule(nextStartMs(schedule, state, startedAtMs, this.#now()));
+    this.#options.onScheduled();
     return result;
   }
 

@@ -1,6 +1,8 @@
 /** One run of a check. It always ends with a result, even if the check type never returns. */
+
 import { messageOf } from '../proto/errors.ts';
 import type { Clock, Timer } from '../proto/host.ts';
+import type { LightAbortController } from '../proto/light-abort.ts';
 import { afterRunning } from '../proto/running-time.ts';
 import type { CheckDefinition, CheckSpec } from '../proto/schema/definitions.ts';
 import { findOpenFileError } from './open-file-limits.ts';
@@ -15,7 +17,7 @@ export function runOnce(
   host: { readonly clock: Clock; readonly checkTypes: CheckTypes },
   { id, spec, timeoutMs }: CheckDefinition,
   outputBytesMax: number,
-  abort: AbortController,
+  abort: LightAbortController,
 ): Promise<CheckResult> {
   return new Promise((resolve) => {
     const overtime = afterRunning(host.clock, timeoutMs + overtimeMs, () => {

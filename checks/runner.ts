@@ -1,10 +1,12 @@
 /** All checks of this agent: adds, replaces and removes them, and limits how many run at the same time. */
+
 import type { Clock } from '../proto/host.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from './concurrency-limiter.ts';
 import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';
 import { fingerprintOf, type SavedCheck } from './saved-check.ts';
 import { type OutputLimits, ScheduledCheck, type ScheduledCheckHost } from './scheduled-check.ts';
+import { SharedTimers } from './shared-timers.ts';
 import type { ResultStatus } from './status-machine.ts';
 import type { CheckResult, CheckTypes } from './types/check-type.ts';
 
@@ -42,8 +44,9 @@ export class CheckRunner {
   constructor({ onRun = () => {}, ...options }: CheckRunnerOptions) {
     const { outputBytesMax = defaultOutputBytesMax, discardOutput = false } = options;
     const limiter = new ConcurrencyLimiter(options.limits ?? defaultConcurrencyLimits);
+    const timers = new SharedTimers(options.clock);
     this.#outputLimits = { bytesMax: outputBytesMax, discard: discardOutput };
-    this.#host = { ...options, onRun, limiter, outputLimits: () => this.#outputLimits };
+    this.#host = { ...options, onRun, limiter, timers, outputLimits: () => this.#outputLimits };
   }
 
   /** Applies from the next result on. */

@@ -14,8 +14,10 @@ export interface SavedCheck extends CheckRecord {
   readonly fingerprint: string;
 }
 
-export function recordOf({ resultAtMs, changedAtMs, ...record }: CheckState, nowMs: number): CheckRecord {
-  return { ...record, statusForMs: nowMs - changedAtMs };
+export function recordOf(state: CheckState, nowMs: number): CheckRecord {
+  const { status, result, successes, failures, output, resultWallMs, changedWallMs } = state;
+  const statusForMs = nowMs - state.changedAtMs;
+  return { status, result, successes, failures, output, resultWallMs, changedWallMs, statusForMs };
 }
 
 /** When the definition has changed, only the status stays, until the next result. */

@@ -2,6 +2,7 @@
  * One check of the runner: its state, and the loop that runs it. TTL checks and aliases of this node have no loop; their status
  * is set from outside.
  */
+
 import type { Clock, Timer } from '../proto/host.ts';
 import { afterRunning } from '../proto/running-time.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
@@ -11,6 +12,7 @@ import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.
 import { RunLoop } from './run-loop.ts';
 import { fingerprintOf, recordOf, restoreState, type SavedCheck } from './saved-check.ts';
 import { type CheckSchedule, firstRunMsMax, scheduleOf, staleAtMs } from './schedule.ts';
+import type { SharedTimers } from './shared-timers.ts';
 import {
   applyResult,
   type CheckState,
@@ -38,6 +40,7 @@ export interface ScheduledCheckHost {
   readonly clock: Clock;
   readonly checkTypes: CheckTypes;
   readonly limiter: ConcurrencyLimiter;
+  readonly timers: SharedTimers;
   outputLimits(): OutputLimits;
   onChange(change: StatusChange): void;
   onRun(report: RunReport): void;
@@ -65,11 +68,20 @@ export class ScheduledCheck {
     this.#host = host;
     this.#schedule = scheduleOf(host.node, definition);
     this.#state = initialState(this.#now(), definition.initialStatus ?? 'pending');
-    const outputBytesMax = () => this.#outputBytesMax();
-    const onResult = (report: RunReport) => this.#onResult(report);
     this.#loop = isExternal
       ? null
-      : new RunLoop({ ...host, definition, schedule: this.#schedule, outputBytesMax, onResult });
+      : new RunLoop({
+          definition,
+          schedule: this.#schedule,
+          clock: host.clock,
+          checkTypes: host.checkTypes,
+          limiter: host.limiter,
+          timers: host.timers,
+          outputBytesMax: () => this.#outputBytesMax(),
+          onResult: (report) => this.#onResult(report),
+          onScheduled: () => this.#scheduleExpiry(),
+          onWaiting: (dueMs) => this.#startExpiryTimer(this.#expiresAtMs() - dueMs),
+        });
   }
 
   restore(saved: SavedCheck, afterRestart: boolean): void {
@@ -125,7 +137,6 @@ export class ScheduledCheck {
       truncateOutput(output, this.#outputBytesMax() + sentenceBytesMax),
       'check',
     );
-    this.#scheduleExpiry();
     this.#host.onRun(report);
     return this.#state;
   }
@@ -150,12 +161,20 @@ export class ScheduledCheck {
 
   /** Sets the timer for the moment at which the newest result is too old. */
   #scheduleExpiry(): void {
-    this.#expiryTimer?.cancel();
     const atMs = this.#expiresAtMs();
-    if (this.#stopped || atMs === Number.POSITIVE_INFINITY) return;
-    this.#expiryTimer = afterRunning(this.#host.clock, Math.max(0, atMs - this.#now().nowMs), () => {
+    // Usually the next run comes first. A timer is then needed only if that run must wait.
+    const runsBefore = this.#schedule.nextCronMs === null && (this.#loop?.nextStartMs ?? atMs) < atMs;
+    this.#startExpiryTimer(runsBefore ? Number.POSITIVE_INFINITY : atMs - this.#host.clock.nowMs());
+  }
+
+  #startExpiryTimer(delayMs: number): void {
+    this.#expiryTimer?.cancel();
+    this.#expiryTimer = null;
+    if (this.#stopped || delayMs === Number.POSITIVE_INFINITY) return;
+    this.#expiryTimer = afterRunning(this.#host.clock, Math.max(0, delayMs), () => {
       // The times of a cron check move when the wall clock is set.
-      if (this.#expiresAtMs() > this.#now().nowMs) this.#scheduleExpiry();
+      const leftMs = this.#expiresAtMs() - this.#host.clock.nowMs();
+      if (leftMs > 0) this.#startExpiryTimer(leftMs);
       else this.#expire();
     });
   }

@@ -48,8 +48,6 @@ export interface CheckState {
   readonly failures: number;
   /** Output of the newest result. */
   readonly output: string;
-  /** Output of the result that changed the status. */
-  readonly changeOutput: string;
   /** Time of the newest result on both clocks; null before the first. */
   readonly resultAtMs: number | null;
   readonly resultWallMs: number | null;
@@ -65,7 +63,6 @@ export function initialState(now: Now, status: CheckStatus = 'pending'): CheckSt
     successes: 0,
     failures: 0,
     output: '',
-    changeOutput: '',
     resultAtMs: null,
     resultWallMs: null,
     changedAtMs: now.nowMs,
@@ -81,13 +78,15 @@ export function applyResult(
 ): CheckState {
   const failed = result.status === 'critical';
   const counted: CheckState = {
-    ...state,
+    status: state.status,
     result: result.status,
     successes: failed ? 0 : state.successes + 1,
     failures: failed ? state.failures + 1 : 0,
     output: result.output,
     resultAtMs: now.nowMs,
     resultWallMs: now.wallMs,
+    changedAtMs: state.changedAtMs,
+    changedWallMs: state.changedWallMs,
   };
   // The first result counts at once, as in Consul.
   const isFirst = state.result === null || state.status === 'pending' || state.status === 'stale';
@@ -111,5 +110,5 @@ export function markStale(state: CheckState, now: Now): CheckState {
 function withStatus(state: CheckState, status: CheckStatus, now: Now): CheckState {
   if (status === state.status) return state;
   const { nowMs: changedAtMs, wallMs: changedWallMs } = now;
-  return { ...state, status, changeOutput: state.output, changedAtMs, changedWallMs };
+  return { ...state, status, changedAtMs, changedWallMs };
 }

@@ -1,5 +1,7 @@
 /** Interfaces of checks to the host and the network. `checks/host/` implements them; tests pass their own. */
+
 import type { Endpoint } from './host.ts';
+import type { LightAbortSignal } from './light-abort.ts';
 import type { TlsSettings } from './schema/definitions.ts';
 
 /** An expected network failure. */
@@ -39,9 +41,11 @@ export interface HttpRequest {
   readonly redirectsMax: number;
   /** For https; by default the certificate must be valid for the host of the URL. */
   readonly tls?: TlsSettings;
+  /** Whether the response must have `certificate`, which is expensive to read. It is verified in any case. Default: false. */
+  readonly needsCertificate?: boolean;
   /** Unix socket to connect to instead of the URL's host. */
   readonly socketPath?: string;
-  readonly signal?: AbortSignal;
+  readonly signal?: LightAbortSignal;
 }
 
 export interface HttpResponse {
@@ -57,7 +61,7 @@ export interface HttpResponse {
    * complete.
    */
   readonly bodyError?: NetworkError | null;
-  /** Null without TLS. */
+  /** Null without TLS, and without `needsCertificate`. */
   readonly certificate: CertificateFacts | null;
 }
 
@@ -71,13 +75,15 @@ export interface DialRequest {
   readonly timeoutMs: number;
   /** Null: no TLS. */
   readonly tls: TlsSettings | null;
-  readonly signal?: AbortSignal;
+  readonly signal?: LightAbortSignal;
 }
 
 /** Opens connections only to test them. Expected failures reject with a NetworkError. */
 export interface Dialer {
-  /** Connects, does the TLS handshake if `tls` is given, and closes. */
-  tcp(request: DialRequest): Promise<{ readonly certificate: CertificateFacts | null }>;
+  /** Connects, does the TLS handshake if `tls` is given, and closes. For `needsCertificate`, see `HttpRequest`. */
+  tcp(
+    request: DialRequest & Pick<HttpRequest, 'needsCertificate'>,
+  ): Promise<{ readonly certificate: CertificateFacts | null }>;
   /** Sends a datagram and waits for a response; false if none arrives. */
   udp(request: Omit<DialRequest, 'tls'>): Promise<boolean>;
 }
@@ -114,7 +120,11 @@ export interface Resolver {
   resolve(
     name: string,
     type: RecordType,
-    options: { readonly server: Endpoint | null; readonly timeoutMs: number; readonly signal?: AbortSignal },
+    options: {
+      readonly server: Endpoint | null;
+      readonly timeoutMs: number;
+      readonly signal?: LightAbortSignal;
+    },
   ): Promise<readonly string[]>;
 }
 

@@ -3,6 +3,7 @@
  * their constructors: in production the real host (`agent/cli/daemon/real-host.ts`), in the simulator virtual time, a seeded
  * network and a disk that loses unsynced writes.
  */
+import type { LightAbortSignal } from './light-abort.ts';
 
 /** A pending timer. Cancelling it twice, or after it fired, has no effect. */
 export interface Timer {
@@ -144,7 +145,7 @@ export interface SpawnRequest {
   readonly nice?: number;
   readonly limits?: SpawnLimits;
   /** Aborting ends the process like a timeout. */
-  readonly signal?: AbortSignal;
+  readonly signal?: LightAbortSignal;
 }
 
 /** Runs a program in its own process group. The promise always resolves, whatever the program does. */

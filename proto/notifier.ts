@@ -1,11 +1,13 @@
 /** Waiting for an event, with a time limit and an abort signal. */
+
 import type { Clock } from './host.ts';
+import type { LightAbortSignal } from './light-abort.ts';
 
 /** Resolves after `delayMs`, earlier when `signal` aborts or `subscribe` calls `wake`. Never rejects. */
 export async function sleep(
   clock: Clock,
   delayMs: number,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
   subscribe: (wake: () => void) => () => void = () => () => {},
 ): Promise<void> {
   if (signal.aborted) return;

@@ -4,6 +4,7 @@ import { runOnce } from '../../checks/run-once.ts';
 import { applyResult, initialState } from '../../checks/status-machine.ts';
 import type { CheckResult, CheckTypes } from '../../checks/types/check-type.ts';
 import type { Clock } from '../../proto/host.ts';
+import { LightAbortController } from '../../proto/light-abort.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
 import { checkResultLines } from './output/format-check-result.ts';
@@ -36,7 +37,7 @@ export async function* testCheck(
       { clock: host.clock, checkTypes: host.kinds },
       definition,
       outputBytesMax,
-      new AbortController(),
+      new LightAbortController(),
     );
     const before = state;
     state = applyResult(before, definition, result, now());

@@ -67,10 +67,13 @@ export class LocalRuntime {
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
   readonly #states: StoredValue<readonly SavedCheck[]>;
+  readonly #savedMs: StoredValue<number>;
   readonly #refused: StoredValue<readonly unknown[]>;
   readonly #logger: Logger;
   readonly #stopping = new AbortController();
   #keepsResults = true;
+  /** Identifies the rows that this process has saved last. */
+  #rowsVersion = '';
 
   constructor(ports: LocalRuntimePorts, { store, rows, journal, found, registrations }: Opened) {
     const { config, clock, checkTypes, logger } = ports;
@@ -78,7 +81,8 @@ export class LocalRuntime {
     this.journal = journal;
     this.#clock = clock;
     this.#rows = rows;
-    this.lastRanMs = rows.read()?.savedMs ?? 0;
+    this.#savedMs = store.value('saved-at');
+    this.lastRanMs = this.#savedMs.read() ?? rows.read()?.savedMs ?? 0;
     this.#logger = logger;
     this.#refused = store.value('refused-records', { mode: 0o600 });
     this.#states = store.value<readonly SavedCheck[]>('checks');
@@ -203,13 +207,19 @@ export class LocalRuntime {
   }
 
   #save(): void {
-    this.#rows.write({
-      services: this.#keepsResults ? this.state.ownServices() : [],
-      checks: this.#keepsResults ? this.state.ownChecks() : [],
-      journalId: this.journal.id,
-      revision: this.journal.lastRevision,
-      savedMs: this.#clock.wallMs(),
-    });
+    const { id: journalId, lastRevision: revision } = this.journal;
+    this.#savedMs.write(this.#clock.wallMs());
+    // Each change of the rows is a record of the journal.
+    const version = `${journalId} ${revision} ${this.#keepsResults}`;
+    if (version !== this.#rowsVersion) {
+      this.#rowsVersion = version;
+      this.#rows.write({
+        services: this.#keepsResults ? this.state.ownServices() : [],
+        checks: this.#keepsResults ? this.state.ownChecks() : [],
+        journalId,
+        revision,
+      });
+    }
     this.#states.write(this.#keepsResults ? this.services.runner.save() : []);
   }
 }

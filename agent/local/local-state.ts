@@ -22,7 +22,7 @@ export interface PersistedRows {
   /** The newest journal record that they contain. Default: none. */
   readonly journalId?: string;
   readonly revision?: number;
-  /** Unix milliseconds. Default: unknown. */
+  /** Unix milliseconds; only in the files of older versions. */
   readonly savedMs?: number;
 }
 

@@ -6,9 +6,9 @@
 import { assert } from '../../proto/assert.ts';
 import type { ExpectedError } from '../../proto/errors.ts';
 import type { Clock, Disk, Timer } from '../../proto/host.ts';
-import { readJson, writeJsonAtomically } from '../../proto/store/atomic-file.ts';
+import { readJson, writeFileAtomically } from '../../proto/store/atomic-file.ts';
 import { readError, writeError } from '../../proto/store/disk-errors.ts';
-import { verifiedContent, withChecksum, wrongChecksumText } from '../../proto/store/json-checksum.ts';
+import { partsWithChecksum, verifiedContent, wrongChecksumText } from '../../proto/store/json-checksum.ts';
 import type { StoredValue } from './registrations.ts';
 
 export interface PersistedValuesOptions {
@@ -122,7 +122,7 @@ export class PersistedValues {
   #write(key: string, entry: Entry): Promise<void> {
     entry.isDue = false;
     const path = `${this.#folder}/${key}${suffix}`;
-    entry.writing = writeJsonAtomically(this.#disk, path, withChecksum({ value: entry.value }), {
+    entry.writing = writeFileAtomically(this.#disk, path, partsWithChecksum(entry.value), {
       mode: entry.mode,
     })
       .then(

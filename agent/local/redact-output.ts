@@ -5,24 +5,50 @@ import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/text/redact.ts';
 import { credentialsIn, credentialsInArgs } from '../../proto/text/secrets.ts';
 
-/** `secrets` is called for each run, because a reload may change them. */
+/** `secrets` is called for each run, because a reload may change them. It must then return another array. */
 export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonly string[]): CheckTypes {
+  let redactors = new Redactors(secrets());
+  const redacted = (checkType: CheckType<CheckSpec>): CheckType<CheckSpec> => ({
+    run: async (spec, { checkId, timeoutMs, outputBytesMax, signal }) => {
+      const atStart = secrets();
+      if (redactors.secrets !== atStart) redactors = new Redactors(atStart);
+      const known = redactors.of(spec);
+      const redact: Redact = (text, cuts) => {
+        if (secrets() === atStart) return known(text, cuts);
+        // After a reload during the run, the output may have old and new secrets.
+        return redactor([...atStart, ...secrets(), ...credentialsOf(spec)])(text, cuts);
+      };
+      const result = await checkType.run(spec, { checkId, timeoutMs, outputBytesMax, signal, redact });
+      const output = redact(result.output, cutLine);
+      return output === result.output ? result : { ...result, output };
+    },
+  });
   return {
     classOf: (type) => checkTypes.classOf(type),
-    load: async (type) => redacted(await checkTypes.load(type), secrets),
+    load: (type) => checkTypes.load(type).then(redacted),
   };
 }
 
-function redacted(checkType: CheckType<CheckSpec>, secrets: () => readonly string[]): CheckType<CheckSpec> {
-  return {
-    run: async (spec, context) => {
-      // After a reload during the run, the output may have old and new secrets.
-      const atStart = [...secrets(), ...credentialsOf(spec)];
-      const redact: Redact = (text, cuts) => redactor([...new Set([...atStart, ...secrets()])])(text, cuts);
-      const result = await checkType.run(spec, { ...context, redact });
-      return { ...result, output: redact(result.output, cutLine) };
-    },
-  };
+/** The redactor of each check, for the secrets of one configuration. Checks without credentials share one. */
+class Redactors {
+  readonly secrets: readonly string[];
+  readonly #shared: Redact;
+  readonly #bySpec = new WeakMap<CheckSpec, Redact>();
+
+  constructor(secrets: readonly string[]) {
+    this.secrets = secrets;
+    this.#shared = redactor(secrets);
+  }
+
+  of(spec: CheckSpec): Redact {
+    let redact = this.#bySpec.get(spec);
+    if (redact === undefined) {
+      const own = credentialsOf(spec);
+      redact = own.length === 0 ? this.#shared : redactor([...this.secrets, ...own]);
+      this.#bySpec.set(spec, redact);
+    }
+    return redact;
+  }
 }
 
 /** Checks from the HTTP API are not in the configuration. */

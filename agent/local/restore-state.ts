@@ -92,7 +92,7 @@ export function reconcileCheckStates(
     const { output } = row;
     const status = row.status as CheckStatus;
     const counts = { result: null, successes: 0, failures: 0, statusForMs: 0 };
-    return { ...state, status, output, changeOutput: output, ...counts };
+    return { ...state, status, output, ...counts };
   });
 }
 
@@ -103,7 +103,6 @@ const newState: Omit<SavedCheck, 'id' | 'changedWallMs'> = {
   successes: 0,
   failures: 0,
   output: '',
-  changeOutput: '',
   resultWallMs: null,
   statusForMs: 0,
 };

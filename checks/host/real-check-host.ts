@@ -33,7 +33,8 @@ export function realCheckHost(
     clock,
     random: hostRandom(),
     owner,
-    environment: process.env,
+    // Each access to `process.env` searches the environment of the process.
+    environment: { ...process.env },
     uid: process.getuid?.() ?? 0,
     isInit: process.pid === 1,
     onUnmarkedOrphan,

@@ -1,4 +1,5 @@
 /** What the runner needs of a check type: it runs a spec and returns a result. */
+import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
 import type { Redact } from '../../proto/text/redact.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
@@ -20,7 +21,7 @@ export interface RunContext {
   readonly timeoutMs: number;
   readonly outputBytesMax: number;
   /** Aborts when the agent stops or the check is removed. The result is then ignored. */
-  readonly signal: AbortSignal;
+  readonly signal: LightAbortSignal;
   /** The whole output is redacted after the run. This is for a check type that truncates text without an `OutputBuffer`. */
   readonly redact?: Redact;
 }

@@ -42,6 +42,10 @@ export function needsBody(assertion: HttpAssertion | null): boolean {
   return assertion.json.length + assertion.bodyContains.length + assertion.bodyLacks.length > 0;
 }
 
+export function needsCertificate(assertion: HttpAssertion | null): boolean {
+  return (assertion?.certificateWarningDays ?? assertion?.certificateCriticalDays ?? null) !== null;
+}
+
 function failure(text: string): Failure {
   return { status: 'critical', text };
 }
@@ -135,11 +139,12 @@ function latencyFailures({ warningMs, criticalMs }: HttpAssertion, latencyMs: nu
 }
 
 function certificateFailures(
-  { certificateWarningDays, certificateCriticalDays }: HttpAssertion,
+  assertion: HttpAssertion,
   { certificate }: HttpResponse,
   wallMs: number,
 ): Failure[] {
-  if (certificateWarningDays === null && certificateCriticalDays === null) return [];
+  if (!needsCertificate(assertion)) return [];
+  const { certificateWarningDays, certificateCriticalDays } = assertion;
   if (certificate === null) return [failure('there is no certificate')];
   const days = (certificate.validToMs - wallMs) / dayMs;
   const owner = certificate.isAuthority ? ` of the authority ${certificate.subject}` : '';

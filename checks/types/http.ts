@@ -1,12 +1,17 @@
 /** Sends an HTTP request. As in Consul, 2xx is passing, 429 is warning and the rest critical, unless `assert` says otherwise. */
 import { STATUS_CODES } from 'node:http';
-import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/check-host.ts';
+import {
+  type HttpClient,
+  type HttpRequest,
+  type HttpResponse,
+  NetworkError,
+} from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { firstBytes, textOf } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical, type RunContext } from './check-type.ts';
-import { assertResponse, bodyAssertedBytesMax, needsBody } from './http-assertion.ts';
+import { assertResponse, bodyAssertedBytesMax, needsBody, needsCertificate } from './http-assertion.ts';
 import { withAdvice } from './network-failure.ts';
 
 /** Go's limit. */
@@ -35,6 +40,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           bodyBytesMax: needsBody(spec.assertion) ? bodyAssertedBytesMax + 1 : outputBytesMax,
           redirectsMax: spec.followRedirects ? redirectsMax : 0,
           tls: spec.tls,
+          needsCertificate: needsCertificate(spec.assertion),
           signal,
         });
         return resultOf(spec, response, clock.nowMs() - startedAtMs, clock.wallMs(), context);
@@ -62,7 +68,8 @@ function wrongScheme(url: string, { code, message }: NetworkError): string | nul
   return null;
 }
 
-function withDefaults(headers: HttpSpec['headers']): HttpSpec['headers'] {
+function withDefaults(headers: HttpSpec['headers']): HttpRequest['headers'] {
+  if (headers.length === 0) return defaultHeaders;
   const given = new Set(headers.map(([name]) => name.toLowerCase()));
   return [...headers, ...defaultHeaders.filter(([name]) => !given.has(name.toLowerCase()))];
 }

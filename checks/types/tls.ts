@@ -13,7 +13,7 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
     async run({ target, tls, warningDays, criticalDays }, { timeoutMs, signal }) {
       const title = `TLS ${formatAddress(target)}`;
       try {
-        const { certificate } = await dialer.tcp({ target, tls, timeoutMs, signal });
+        const { certificate } = await dialer.tcp({ target, tls, timeoutMs, signal, needsCertificate: true });
         if (certificate === null) return critical(`${title}: the server presented no certificate`);
         const { validToMs, isAuthority, subject } = certificate;
         const days = (validToMs - clock.wallMs()) / dayMs;

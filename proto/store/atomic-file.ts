@@ -1,11 +1,11 @@
 /** Replaces small files atomically. */
 import type { Disk } from '../host.ts';
 
-/** After a crash the file has the old or the new content. Rejects with the error of the disk. */
+/** After a crash the file has the old or the new content, which may be given in parts. Rejects with the error of the disk. */
 export async function writeFileAtomically(
   disk: Disk,
   path: string,
-  bytes: Uint8Array,
+  content: Uint8Array | Iterable<Uint8Array>,
   options: { readonly mode?: number } = {},
 ): Promise<void> {
   const temporary = `${path}.tmp`;
@@ -13,7 +13,11 @@ export async function writeFileAtomically(
   await disk.remove(temporary);
   const file = await disk.open(temporary, { create: true, exclusive: true, mode: options.mode ?? 0o644 });
   try {
-    await file.write(0, bytes);
+    let position = 0;
+    for (const bytes of content instanceof Uint8Array ? [content] : content) {
+      await file.write(position, bytes);
+      position += bytes.length;
+    }
     await file.sync();
   } finally {
     await file.close();

@@ -8,6 +8,47 @@ export function withChecksum(content: object): object {
   return { ...content, checksum: crc32(JSON.stringify(content)) };
 }
 
+/** About the size of a part. */
+const partLength = 32_768;
+
+/**
+ * The JSON of `withChecksum({ value })` in parts, so that a long array is never in memory as one text. `value` must be defined, and must not
+ * change until the last part was read.
+ */
+export function* partsWithChecksum(value: unknown): Generator<Buffer> {
+  let text = '{"value":';
+  let checksum = 0;
+  for (const piece of piecesOf(value)) {
+    text += piece;
+    if (text.length < partLength) continue;
+    const part = Buffer.from(text);
+    checksum = crc32(part, checksum);
+    text = '';
+    yield part;
+  }
+  yield Buffer.from(`${text},"checksum":${crc32(`${text}}`, checksum)}}\n`);
+}
+
+/** The text of `JSON.stringify`, for plain data. Each element of an array is one piece. */
+function* piecesOf(value: unknown): Generator<string> {
+  if (Array.isArray(value)) {
+    yield '[';
+    for (const [at, element] of value.entries())
+      yield `${at === 0 ? '' : ','}${JSON.stringify(element ?? null)}`;
+    yield ']';
+  } else if (isRecord(value)) {
+    yield '{';
+    const entries = Object.entries(value).filter(([, inner]) => inner !== undefined);
+    for (const [at, [key, inner]] of entries.entries()) {
+      yield `${at === 0 ? '' : ','}${JSON.stringify(key)}:`;
+      yield* piecesOf(inner);
+    }
+    yield '}';
+  } else {
+    yield JSON.stringify(value);
+  }
+}
+
 /** The content that was passed to `withChecksum`; undefined if `parsed` is anything else. */
 export function verifiedContent(parsed: unknown): Readonly<Record<string, unknown>> | undefined {
   if (!isRecord(parsed)) return undefined;

@@ -33,6 +33,7 @@ export function redactor(allSecrets: readonly string[]): Redact {
 
 /** `http://user:***@host/`, as in Go. */
 export function hideUrlPasswords(text: string): string {
+  if (!text.includes('@')) return text;
   return text.replaceAll(/(:\/\/[^\s/?#:@]*:)[^\s/?#]*@/g, '$1***@');
 }
 

@@ -30,12 +30,11 @@ test('a failure is reported with its output and time, a new output without a cha
   const view = runner.view('web')!;
   expect(view).toMatchObject({
     output: 'refused',
-    changeOutput: 'refused',
     changedWallMs: changes[1]!.wallMs,
   });
   checkTypes.output = 'refused again';
   await clock.settleFor(10_000);
-  expect(runner.view('web')).toMatchObject({ output: 'refused again', changeOutput: 'refused' });
+  expect(runner.view('web')).toMatchObject({ output: 'refused again', changedWallMs: view.changedWallMs });
 });
 
 test('a run that takes longer than its interval does not overlap with the next one', async () => {

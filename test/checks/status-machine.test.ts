@@ -113,7 +113,7 @@ test('a result that confirms the status does not change the time of the last cha
   let state = apply(initialState(at(0)), immediate, 'passing', 10);
   state = apply(state, immediate, 'passing', 20);
   expect(state).toMatchObject({
-    ...{ changedAtMs: 10, changedWallMs: 1_000_010, changeOutput: 'passing at 10' },
+    ...{ changedAtMs: 10, changedWallMs: 1_000_010 },
     ...{ resultAtMs: 20, resultWallMs: 1_000_020, output: 'passing at 20' },
   });
 });

@@ -2,6 +2,7 @@
  * Runs the checks of an agent for hours of virtual time, with the real scheduling, journal and files. Memory, files and timers must
  * not grow after the first hour.
  */
+
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
@@ -9,6 +10,7 @@ import type { AgentConfig } from '../../agent/config/agent-config.ts';
 import { LocalRuntime } from '../../agent/local/local-runtime.ts';
 import type { RunClass } from '../../checks/concurrency-limiter.ts';
 import type { CheckResult, CheckTypes } from '../../checks/types/check-type.ts';
+import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import { define } from '../checks/fakes.ts';
 import { silent } from '../server/fakes.ts';
@@ -52,10 +54,10 @@ class RandomChecks implements CheckTypes {
   }
 
   async load() {
-    return { run: (_: unknown, { signal }: { readonly signal: AbortSignal }) => this.#run(signal) };
+    return { run: (_: unknown, { signal }: { readonly signal: LightAbortSignal }) => this.#run(signal) };
   }
 
-  #run(signal: AbortSignal): Promise<CheckResult> {
+  #run(signal: LightAbortSignal): Promise<CheckResult> {
     this.runs += 1;
     this.running += 1;
     const isBad = this.#random.chance(0.05);

@@ -2,6 +2,7 @@
  * HTTP/1.1 requests of receivers and of the heartbeat, with undici. The connection is opened as for checks, so that both have the same
  * proxies and CAs, and a name server that hangs cannot block the threads that write the Raft log.
  */
+
 import type { Socket } from 'node:net';
 import { Client } from 'undici';
 import type { Lookup } from '../../../checks/host/dns/lookup.ts';
@@ -11,6 +12,7 @@ import { connectToUrl, endpointOf } from '../../../checks/host/network/http-conn
 import { basicAuthorization, type ProxyFor, proxyHeaders } from '../../../checks/host/network/http-proxy.ts';
 import { networkError } from '../../../checks/host/network/network-error.ts';
 import { NetworkError } from '../../../proto/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type {
   ReceiverHost,
   ReceiverRequest,
@@ -50,7 +52,7 @@ async function exchange(
   socket: Socket,
   request: ReceiverRequest,
   proxy: URL | null,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
 ): Promise<ReceiverResponse> {
   const url = new URL(request.url);
   const client = new Client(url.origin, {

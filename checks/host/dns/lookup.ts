@@ -5,12 +5,16 @@
  * `getaddrinfo` does the same, but blocks threads of Node's small thread pool: two names whose name server hangs would block all
  * checks that need a lookup. So it is used only for other sources, such as mDNS, LDAP and systemd-resolved.
  */
+
 import dns from 'node:dns';
 import os from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import type { Endpoint } from '../../../proto/host.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { sharePending } from '../../../proto/share-pending.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { orNullAfter } from '../../types/timeout.ts';
 import { unlessAborted } from '../network/deadline.ts';
 import { isNegative, LookupError, NameServers } from './name-servers.ts';
 import {
@@ -31,7 +35,7 @@ export type { Address } from './resolver-files.ts';
  * Returns at least one address, in the order in which they should be tried. `host` may also be an IP address. Rejects with a
  * LookupError, or with the reason of the signal.
  */
-export type Lookup = (host: string, signal: AbortSignal) => Promise<readonly Address[]>;
+export type Lookup = (host: string, signal: LightAbortSignal) => Promise<readonly Address[]>;
 
 export interface LookupFiles {
   readonly hosts: string;
@@ -44,6 +48,8 @@ const hostFiles: LookupFiles = {
   resolvConf: '/etc/resolv.conf',
   nsswitchConf: '/etc/nsswitch.conf',
 };
+
+const clock = hostClock();
 
 /** Result of one source. */
 type SourceResult =
@@ -62,7 +68,7 @@ export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53):
   async function query(
     { name: source }: NameSource,
     name: string,
-    signal: AbortSignal,
+    signal: LightAbortSignal,
   ): Promise<SourceResult> {
     if (source === 'files') return resultOf(name, (await hosts()).get(normalize(name)) ?? []);
     if (source === 'dns') return queryDns(name, await resolvConf(), signal);
@@ -79,8 +85,8 @@ export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53):
     for (const [index, source] of used.entries()) {
       const pending = query(source, name, signal);
       const isLast = index === used.length - 1;
-      const result = await (isLast ? pending : Promise.race([pending, after(timeoutMs)]));
-      if (result === undefined) {
+      const result = await (isLast ? pending : orNullAfter(clock, timeoutMs, pending));
+      if (result === null) {
         // Its result is used if the other sources do not have the name.
         late.push(pending);
         continue;
@@ -146,7 +152,7 @@ function ipv6First(addresses: readonly Address[]): readonly Address[] {
 }
 
 /** Queries the name with the domains of the search list, see resolv.conf(5). */
-async function queryDns(name: string, conf: ResolvConf, signal: AbortSignal): Promise<SourceResult> {
+async function queryDns(name: string, conf: ResolvConf, signal: LightAbortSignal): Promise<SourceResult> {
   const nameServers = new NameServers(conf.servers, conf.timeoutMs);
   let failure: LookupError | undefined;
   let lastServer: Endpoint | undefined;

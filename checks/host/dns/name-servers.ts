@@ -5,11 +5,13 @@
  * Each query has its own c-ares resolver with one server, because a shared resolver shortens its timeout to a few times the latency
  * that it has measured, and ignores the answer to a query that it has repeated.
  */
+
 import dns from 'node:dns';
 import { open } from 'node:fs/promises';
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { sleep } from '../../../proto/notifier.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { findOpenFileError } from '../../open-file-limits.ts';
@@ -48,7 +50,7 @@ export class NameServers {
   }
 
   /** Rejects with a LookupError that names all servers when none has responded. */
-  async query<Found>(name: string, query: Query<Found>, signal: AbortSignal): Promise<Answer<Found>> {
+  async query<Found>(name: string, query: Query<Found>, signal: LightAbortSignal): Promise<Answer<Found>> {
     const startedAtMs = performance.now();
     const failures = new Map(this.#unavailable);
     const queryServer =
@@ -78,7 +80,7 @@ export class NameServers {
     try {
       return await firstSuccess(attempts, nextQueryMs, signal);
     } catch (error) {
-      if (signal.aborted && signal.reason.code !== 'ETIMEDOUT') throw signal.reason;
+      if (signal.aborted && (signal.reason as NetworkError).code !== 'ETIMEDOUT') throw signal.reason;
       const openFileError =
         error instanceof AggregateError ? error.errors.find(findOpenFileError) : undefined;
       if (openFileError !== undefined) throw openFileError;
@@ -97,7 +99,7 @@ export class NameServers {
     server: Endpoint,
     failures: ReadonlyMap<Endpoint, string>,
     waitMs: number,
-    signal: AbortSignal,
+    signal: LightAbortSignal,
   ): Promise<void> {
     const earlier = this.#servers.slice(0, this.#servers.indexOf(server));
     const pending = earlier.filter((other) => !failures.has(other));
@@ -127,7 +129,7 @@ async function queryOnce<Found>(
   server: Endpoint,
   name: string,
   query: Query<Found>,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
 ): Promise<Answer<Found>> {
   const resolver = new dns.promises.Resolver({ timeout: resolverTimeoutMs, tries: 1 });
   resolver.setServers([formatAddress(server)]);

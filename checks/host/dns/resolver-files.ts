@@ -1,7 +1,9 @@
 /** Reads the files that configure name resolution: hosts(5), resolv.conf(5) and nsswitch.conf(5). */
+
 import { readFile, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import type { Endpoint } from '../../../proto/host.ts';
+import { sharePending } from '../../../proto/share-pending.ts';
 import { findOpenFileError } from '../../open-file-limits.ts';
 
 export interface Address {
@@ -113,7 +115,7 @@ export function cachedFile<Content>(
   read: (path: string, encoding: 'utf8') => Promise<string> = readFile,
 ): () => Promise<Content> {
   let cached: { readonly stamp: string; readonly content: Content } | null = null;
-  return async () => {
+  const current = sharePending(async () => {
     const stamp = await stat(path).then(
       ({ mtimeMs, size, ino }) => `${mtimeMs} ${size} ${ino}`,
       () => 'missing',
@@ -122,7 +124,9 @@ export function cachedFile<Content>(
       cached = { stamp, content: parse(await read(path, 'utf8').catch(emptyUnlessShortage)) };
     }
     return cached.content;
-  };
+  });
+  // Checks that start together share one call of `stat`.
+  return () => current(path);
 }
 
 function emptyUnlessShortage(error: unknown): string {

@@ -1,6 +1,8 @@
 /** DNS queries of `dns` checks, to the host's name servers or to the one in the definition. */
+
 import type dns from 'node:dns';
 import { NetworkError, type Resolver } from '../../../proto/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { withinDeadline } from '../network/deadline.ts';
 import { networkError } from '../network/network-error.ts';
@@ -14,7 +16,7 @@ export function hostResolver(resolvConfPath = '/etc/resolv.conf', lookup: Lookup
   return {
     async resolve(name, type, { server, ...limits }) {
       const timedOut = () => new NetworkError('ETIMEDOUT', `lookup ${name}: i/o timeout`);
-      const work = async (signal: AbortSignal) => {
+      const work = async (signal: LightAbortSignal) => {
         const conf = await resolvConf();
         const servers =
           server === null

@@ -1,8 +1,10 @@
 /** Opens TCP, TLS and Unix connections for checks. */
+
 import net from 'node:net';
 import tls from 'node:tls';
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { Endpoint } from '../../../proto/host.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { firstSuccess } from './first-success.ts';
@@ -14,22 +16,26 @@ export const nextAddressMs = 250;
  * Connects to the first address of `target` that accepts. Every attempt continues until the signal aborts, because after a lost
  * packet the kernel needs a second to try again.
  */
-export async function connectTcp(target: Endpoint, lookup: Lookup, signal: AbortSignal): Promise<net.Socket> {
+export async function connectTcp(
+  target: Endpoint,
+  lookup: Lookup,
+  signal: LightAbortSignal,
+): Promise<net.Socket> {
   const addresses = await lookup(target.host, signal);
   const attempts = addresses.map(
     ({ address }) =>
-      (stop: AbortSignal) =>
+      (stop: LightAbortSignal) =>
         ready(net.connect({ host: address, port: target.port }), 'connect', stop),
   );
   const first = formatAddress({ host: addresses[0]!.address, port: target.port });
   return withTimeoutText(
     `dial tcp ${first}: i/o timeout`,
     signal,
-    firstSuccess(attempts, nextAddressMs, signal),
+    attempts.length === 1 ? attempts[0]!(signal) : firstSuccess(attempts, nextAddressMs, signal),
   );
 }
 
-export function connectUnix(path: string, signal: AbortSignal): Promise<net.Socket> {
+export function connectUnix(path: string, signal: LightAbortSignal): Promise<net.Socket> {
   return ready(net.connect({ path }), 'connect', signal);
 }
 
@@ -37,7 +43,7 @@ export function connectUnix(path: string, signal: AbortSignal): Promise<net.Sock
 export function startTls(
   socket: net.Socket,
   options: tls.ConnectionOptions,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
 ): Promise<tls.TLSSocket> {
   const secured = ready(tls.connect({ ...options, socket }), 'secureConnect', signal);
   return withTimeoutText('TLS handshake timeout', signal, secured);
@@ -46,7 +52,7 @@ export function startTls(
 /** Replaces the error of a timeout, so that it names the step that did not end. */
 async function withTimeoutText<Result>(
   text: string,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
   step: Promise<Result>,
 ): Promise<Result> {
   try {
@@ -61,7 +67,7 @@ async function withTimeoutText<Result>(
 function ready<SocketType extends net.Socket>(
   socket: SocketType,
   event: 'connect' | 'secureConnect',
-  signal: AbortSignal,
+  signal: LightAbortSignal,
 ): Promise<SocketType> {
   return new Promise((resolve, reject) => {
     const settle = (error: unknown) => {

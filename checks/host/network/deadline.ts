@@ -1,11 +1,13 @@
 /** One timeout for a whole network operation of a check, from the DNS lookup to the last byte. */
+
 import { NetworkError } from '../../../proto/check-host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
+import { LightAbortController, type LightAbortSignal } from '../../../proto/light-abort.ts';
 import { afterRunning } from '../../../proto/running-time.ts';
 
 export interface Deadline {
   readonly timeoutMs: number;
-  readonly signal?: AbortSignal;
+  readonly signal?: LightAbortSignal;
 }
 
 const clock = hostClock({ keepAlive: true });
@@ -17,10 +19,10 @@ const clock = hostClock({ keepAlive: true });
 export function withinDeadline<Result>(
   { timeoutMs, signal }: Deadline,
   timedOut: () => NetworkError,
-  work: (signal: AbortSignal) => Promise<Result>,
+  work: (signal: LightAbortSignal) => Promise<Result>,
 ): Promise<Result> {
   return new Promise((resolve, reject) => {
-    const abort = new AbortController();
+    const abort = new LightAbortController();
     const end = (error: NetworkError) => {
       abort.abort(error);
       // `work` can reject first, with the better error.
@@ -42,7 +44,7 @@ export function withinDeadline<Result>(
 }
 
 /** Rejects with the signal's reason when it aborts. For promises that cannot be cancelled. */
-export function unlessAborted<Result>(signal: AbortSignal, promise: Promise<Result>): Promise<Result> {
+export function unlessAborted<Result>(signal: LightAbortSignal, promise: Promise<Result>): Promise<Result> {
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);
     signal.addEventListener('abort', onAbort, { once: true });

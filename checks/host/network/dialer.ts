@@ -1,8 +1,10 @@
 /** Connections of checks that only test whether a port accepts them: TCP, TLS, UDP. */
+
 import dgram from 'node:dgram';
 import type net from 'node:net';
 import type tls from 'node:tls';
 import type { Dialer, DialRequest, NetworkError } from '../../../proto/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { Address, Lookup } from '../dns/lookup.ts';
 import { certificateOf } from './certificates.ts';
 import { connectTcp, nextAddressMs, startTls } from './connect.ts';
@@ -17,7 +19,8 @@ export function hostDialer(lookup: Lookup): Dialer {
       dial(request, 'tcp', async (signal) => {
         const socket = await connect(request, lookup, signal);
         const { tls } = request;
-        const certificate = tls === null ? null : await certificateOf(socket as tls.TLSSocket, tls);
+        const certificate =
+          tls !== null && request.needsCertificate ? await certificateOf(socket as tls.TLSSocket, tls) : null;
         socket.destroy();
         return { certificate };
       }),
@@ -30,7 +33,7 @@ type UdpRequest = Omit<DialRequest, 'tls'>;
 async function dial<Result>(
   request: UdpRequest,
   network: 'tcp' | 'udp',
-  work: (signal: AbortSignal) => Promise<Result>,
+  work: (signal: LightAbortSignal) => Promise<Result>,
 ): Promise<Result> {
   try {
     return await withinDeadline(request, () => timeoutError(network, request.target), work);
@@ -43,7 +46,7 @@ async function dial<Result>(
 export async function connect(
   { target, tls }: Pick<DialRequest, 'target' | 'tls'>,
   lookup: Lookup,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
   alpn: readonly string[] = [],
 ): Promise<net.Socket> {
   const options = tls === null ? null : await tlsOptions(tls, target.host);
@@ -55,10 +58,10 @@ export async function connect(
 async function sendEmptyDatagram(
   { target }: UdpRequest,
   lookup: Lookup,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
 ): Promise<boolean> {
   const addresses = await lookup(target.host, signal);
-  const attempts = addresses.map((address) => (stop: AbortSignal) => sendTo(address, target.port, stop));
+  const attempts = addresses.map((address) => (stop: LightAbortSignal) => sendTo(address, target.port, stop));
   try {
     return await firstSuccess(attempts, nextAddressMs, signal);
   } catch (error) {
@@ -68,7 +71,7 @@ async function sendEmptyDatagram(
 }
 
 /** Resolves when a response has arrived. ICMP "port unreachable" is reported as ECONNREFUSED on a connected socket. */
-function sendTo({ address, family }: Address, port: number, signal: AbortSignal): Promise<true> {
+function sendTo({ address, family }: Address, port: number, signal: LightAbortSignal): Promise<true> {
   return new Promise((resolve, reject) => {
     const socket = dgram.createSocket(family === 6 ? 'udp6' : 'udp4');
     const finish = (settle: () => void) => {

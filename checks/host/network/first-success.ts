@@ -1,6 +1,7 @@
 /** Runs several attempts in parallel, with delayed starts. */
+import { LightAbortController, type LightAbortSignal } from '../../../proto/light-abort.ts';
 
-export type Attempt<Result> = (signal: AbortSignal) => Promise<Result>;
+export type Attempt<Result> = (signal: LightAbortSignal) => Promise<Result>;
 
 /**
  * Resolves with the first success and aborts the other attempts ("Happy Eyeballs", RFC 8305, section 5). Each attempt starts when
@@ -10,10 +11,10 @@ export type Attempt<Result> = (signal: AbortSignal) => Promise<Result>;
 export function firstSuccess<Result>(
   attempts: ReadonlyArray<Attempt<Result>>,
   delayMs: number,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
 ): Promise<Result> {
   return new Promise((resolve, reject) => {
-    const stop = new AbortController();
+    const stop = new LightAbortController();
     const errors: unknown[] = [];
     let [started, failed] = [0, 0];
     let timer: NodeJS.Timeout | undefined;

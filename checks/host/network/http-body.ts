@@ -1,7 +1,9 @@
 /** Reads and decompresses response bodies. */
+
 import { pipeline } from 'node:stream';
 import zlib from 'node:zlib';
 import { type HttpResponse, NetworkError } from '../../../proto/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { unlessAborted } from './deadline.ts';
 
 /** Decompresses truncated bodies as far as possible. */
@@ -22,8 +24,8 @@ export async function readBody(
   source: AsyncIterable<Buffer>,
   encoding: string | undefined,
   bytesMax: number,
-  signal: AbortSignal,
-): Promise<Pick<HttpResponse, 'body' | 'bodyError'>> {
+  signal: LightAbortSignal,
+): Promise<Required<Pick<HttpResponse, 'body' | 'bodyError'>>> {
   const chunks: Buffer[] = [];
   let [bytes, bodyError]: [number, NetworkError | null] = [0, null];
   const iterator = decompress(source, encoding)[Symbol.asyncIterator]();

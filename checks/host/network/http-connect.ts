@@ -1,7 +1,9 @@
 /** Opens the connection for an HTTP request, directly or through a proxy. */
+
 import type { Socket } from 'node:net';
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { Endpoint } from '../../../proto/host.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { Lookup } from '../dns/lookup.ts';
@@ -24,7 +26,7 @@ export interface ConnectOptions {
   /** Offered in the TLS handshake (ALPN). */
   readonly protocols: string[];
   readonly lookup: Lookup;
-  readonly signal: AbortSignal;
+  readonly signal: LightAbortSignal;
 }
 
 /** With a proxy and an `http:` URL the connection ends at the proxy, and the request must have the whole URL. */
@@ -46,7 +48,7 @@ export async function connectToUrl(
   }
 }
 
-async function connectToProxy(proxy: URL, lookup: Lookup, signal: AbortSignal): Promise<Socket> {
+async function connectToProxy(proxy: URL, lookup: Lookup, signal: LightAbortSignal): Promise<Socket> {
   if (proxy.protocol === 'socks5:') throw new NetworkError('PROXY', 'SOCKS proxies are not supported');
   const endpoint = endpointOf(proxy);
   try {

@@ -2,10 +2,12 @@
  * The proxy that an HTTP check uses. Consul's checks follow HTTP_PROXY, HTTPS_PROXY and NO_PROXY by the rules of Go's
  * `http.ProxyFromEnvironment`, so these do as well.
  */
+
 import { once } from 'node:events';
 import http from 'node:http';
 import { BlockList, isIP, type Socket } from 'node:net';
 import { NetworkError } from '../../../proto/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { unlessAborted } from './deadline.ts';
 
 /** Null: no proxy for this URL. */
@@ -28,10 +30,12 @@ export function proxyFromEnvironment(env: Readonly<Record<string, string | undef
     .map((entry) => parseExclusion(entry.trim()));
   return (url) => {
     const isHttps = url.protocol === 'https:';
+    const proxy = isHttps ? httpsProxy : httpProxy;
+    if (proxy === null) return null;
     const host = url.hostname.replace(/^\[|\]$/g, '');
     const port = url.port || (isHttps ? '443' : '80');
     if (host === 'localhost' || contains(loopback, host)) return null;
-    return exclusions.some((excludes) => excludes(host, port)) ? null : isHttps ? httpsProxy : httpProxy;
+    return exclusions.some((excludes) => excludes(host, port)) ? null : proxy;
   };
 }
 
@@ -86,7 +90,7 @@ export async function openTunnel(
   socket: Socket,
   target: string,
   proxy: URL,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
 ): Promise<void> {
   const headers = { Host: target, ...proxyHeaders(proxy) };
   const request = http.request({ method: 'CONNECT', path: target, headers, createConnection: () => socket });

@@ -2,6 +2,7 @@
  * HTTP client for checks. Every request opens its own connection, as in Consul, so that a check also notices when a server
  * accepts no new connections.
  */
+
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -11,6 +12,7 @@ import {
   type HttpResponse,
   NetworkError,
 } from '../../../proto/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { certificateOf } from './certificates.ts';
@@ -22,6 +24,7 @@ import { basicAuthorization, type ProxyFor, proxyFromEnvironment, proxyHeaders }
 import { Http1Reader } from './http1-reader.ts';
 import { joinHeaders, unlessClosed, withSession } from './http2.ts';
 import { networkError } from './network-error.ts';
+import { chunksOf } from './socket-chunks.ts';
 
 export function hostHttp(lookup: Lookup, proxyFor: ProxyFor = proxyFromEnvironment(process.env)): HttpClient {
   return {
@@ -37,7 +40,7 @@ export function hostHttp(lookup: Lookup, proxyFor: ProxyFor = proxyFromEnvironme
 interface Context {
   readonly lookup: Lookup;
   readonly proxyFor: ProxyFor;
-  readonly signal: AbortSignal;
+  readonly signal: LightAbortSignal;
 }
 
 /** Go's text, as Consul's users know it. */
@@ -46,11 +49,13 @@ const timeout = new NetworkError(
   'context deadline exceeded (Client.Timeout exceeded while awaiting headers)',
 );
 
+const redirectStatuses = new Set([301, 302, 303, 307, 308]);
+
 async function followRedirects(first: HttpRequest, context: Context): Promise<HttpResponse> {
   let request = first;
   for (let redirects = 0; ; redirects++) {
     const response = await send(request, context);
-    if (!/^30[12378]$/.test(`${response.status}`) || first.redirectsMax === 0) return response;
+    if (!redirectStatuses.has(response.status) || first.redirectsMax === 0) return response;
     const next = redirected(request, response);
     if (next === null) return response;
     if (redirects === first.redirectsMax) {
@@ -100,9 +105,19 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
   try {
     socket = await connect(request, url, proxy, context);
     const isTls = socket instanceof TLSSocket && url.protocol === 'https:';
-    const certificate = isTls ? await certificateOf(socket as TLSSocket, tlsSettings(request)) : null;
+    const certificate =
+      isTls && request.needsCertificate
+        ? await certificateOf(socket as TLSSocket, tlsSettings(request))
+        : null;
     const exchange = isTls && (socket as TLSSocket).alpnProtocol === 'h2' ? exchangeHttp2 : exchangeHttp1;
-    return { ...(await exchange(socket, request, url, proxy, context.signal)), certificate };
+    const { status, statusText, headers, body, bodyError } = await exchange(
+      socket,
+      request,
+      url,
+      proxy,
+      context.signal,
+    );
+    return { status, statusText, headers, body, bodyError, certificate };
   } catch (error) {
     throw request.socketPath === undefined
       ? networkError(error, 'tcp', endpointOf(url))
@@ -122,14 +137,14 @@ function connect(
   return connectToUrl(url, { proxy, tls: request.tls, protocols: ['h2', 'http/1.1'], lookup, signal });
 }
 
-type Exchanged = Omit<HttpResponse, 'certificate'>;
+type Exchanged = Required<Omit<HttpResponse, 'certificate'>>;
 
 async function exchangeHttp1(
   socket: Socket,
   request: HttpRequest,
   url: URL,
   proxy: URL | null,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
 ): Promise<Exchanged> {
   // A proxy for unencrypted requests gets the whole URL. With https it is a tunnel that only sees the encrypted connection.
   const usesProxy = proxy !== null && url.protocol === 'http:';
@@ -141,10 +156,16 @@ async function exchangeHttp1(
   socket.write(lines.join('\r\n'), 'latin1');
   if (request.body.length > 0) socket.write(request.body);
 
-  const reader = new Http1Reader(socket);
-  const { bodyLength, ...head } = await unlessAborted(signal, reader.head(request.method));
+  const reader = new Http1Reader(chunksOf(socket, signal));
+  const head = await reader.head(request.method);
   const encoding = head.headers['content-encoding'];
-  return { ...head, ...(await readBody(reader.body(bodyLength), encoding, request.bodyBytesMax, signal)) };
+  // Most bodies arrive with their headers.
+  const arrived = encoding === undefined ? reader.arrivedBody(head.bodyLength) : null;
+  const { body, bodyError } =
+    arrived === null
+      ? await readBody(reader.body(head.bodyLength), encoding, request.bodyBytesMax, signal)
+      : { body: arrived.subarray(0, request.bodyBytesMax), bodyError: null };
+  return { status: head.status, statusText: head.statusText, headers: head.headers, body, bodyError };
 }
 
 /** For servers that choose HTTP/2 in the TLS handshake; some support nothing else. */
@@ -153,7 +174,7 @@ async function exchangeHttp2(
   request: HttpRequest,
   url: URL,
   _proxy: URL | null,
-  signal: AbortSignal,
+  signal: LightAbortSignal,
 ): Promise<Exchanged> {
   const headers: Record<string, string[]> = {};
   for (const [name, value] of requestHeaders(request, url)) {
@@ -206,6 +227,10 @@ function requestHeaders(request: HttpRequest, url: URL): Array<readonly [name: s
   if (request.method !== 'HEAD' && !hasHeader(request, 'accept-encoding') && !hasHeader(request, 'range')) {
     headers.push(['Accept-Encoding', 'gzip']);
   }
-  // Values are sent as UTF-8. Both protocols write each character as one byte.
-  return headers.map(([name, value]) => [name, Buffer.from(value).toString('latin1')]);
+  return headers.map(([name, value]) => [name, asBytes(value)]);
+}
+
+/** Values are sent as UTF-8. Both protocols write each character as one byte. */
+function asBytes(value: string): string {
+  return /^[ -~]*$/.test(value) ? value : Buffer.from(value).toString('latin1');
 }

@@ -22,21 +22,59 @@ export interface Head {
   readonly bodyLength: number | 'chunked' | 'until close';
 }
 
-export class Http1Reader {
-  readonly #source: AsyncIterator<Buffer>;
-  #unread: Buffer = Buffer.alloc(0);
+/** A step of the parser. It yields null when it needs more bytes, so that what has arrived is parsed without a promise for each line. */
+type Parsing<Result, Part = never> = Generator<Part | null, Result>;
 
-  constructor(source: AsyncIterable<Buffer>) {
-    this.#source = source[Symbol.asyncIterator]();
+const noBytes = Buffer.alloc(0);
+const lineFeed = 0x0a;
+
+export class Http1Reader {
+  readonly #nextChunk: () => Promise<Buffer | null>;
+  #chunk: Buffer = noBytes;
+  /** Position of the first unread byte in the chunk. */
+  #at = 0;
+  #hasEnded = false;
+
+  /** `nextChunk` resolves with null when the connection has ended. */
+  constructor(nextChunk: () => Promise<Buffer | null>) {
+    this.#nextChunk = nextChunk;
   }
 
   /** Status and headers of the final response. Rejects with a NetworkError that has Go's text. */
   async head(method: string): Promise<Head> {
-    if (!(await this.#fill())) throw new NetworkError('EOF', 'EOF');
+    const parsing = this.#head(method);
+    for (;;) {
+      const step = parsing.next();
+      if (step.done) return step.value;
+      this.#receive(await this.#nextChunk());
+    }
+  }
+
+  /** The body, if its length is known and all of it has arrived; otherwise null. */
+  arrivedBody(length: Head['bodyLength']): Buffer | null {
+    return typeof length === 'number' && length <= this.#chunk.length - this.#at ? this.#take(length) : null;
+  }
+
+  /** Throws when the connection ends before the body does. */
+  async *body(length: Head['bodyLength']): AsyncGenerator<Buffer> {
+    for (const part of this.#body(length)) {
+      if (part === null) this.#receive(await this.#nextChunk());
+      else yield part;
+    }
+  }
+
+  #receive(chunk: Buffer | null): void {
+    this.#hasEnded = chunk === null;
+    this.#chunk = chunk ?? noBytes;
+    this.#at = 0;
+  }
+
+  *#head(method: string): Parsing<Head> {
+    if (!(yield* this.#fill())) throw new NetworkError('EOF', 'EOF');
     const budget = { bytes: headBytesMax };
     for (let informational = 0; informational <= informationalMax; informational++) {
-      const { status, statusText, version } = parseStatusLine(await this.#line(budget));
-      const headers = await this.#headers(budget);
+      const { status, statusText, version } = parseStatusLine(yield* this.#line(budget));
+      const headers = yield* this.#headers(budget);
       // The final response follows, except after 101 Switching Protocols.
       if (status >= 100 && status <= 199 && status !== 101) continue;
       const bodyLength = headers.bodyLength(version, method, status);
@@ -45,40 +83,39 @@ export class Http1Reader {
     throw malformed('too many 1xx informational responses');
   }
 
-  /** Throws when the connection ends before the body does. */
-  async *body(length: Head['bodyLength']): AsyncGenerator<Buffer> {
+  *#body(length: Head['bodyLength']): Parsing<void, Buffer> {
     if (length === 'until close') {
-      while (await this.#fill()) yield this.#take(Number.POSITIVE_INFINITY);
+      while (yield* this.#fill()) yield this.#take(Number.POSITIVE_INFINITY);
     } else if (length === 'chunked') {
-      for (let size = await this.#chunkSize(); size > 0; size = await this.#chunkSize()) {
+      for (let size = yield* this.#chunkSize(); size > 0; size = yield* this.#chunkSize()) {
         yield* this.#exactly(size);
-        if ((await this.#line()) !== '') throw malformed('malformed chunked encoding');
+        if ((yield* this.#line()) !== '') throw malformed('malformed chunked encoding');
       }
     } else {
       yield* this.#exactly(length);
     }
   }
 
-  async *#exactly(bytes: number): AsyncGenerator<Buffer> {
+  *#exactly(bytes: number): Parsing<void, Buffer> {
     for (let missing = bytes; missing > 0; ) {
-      if (!(await this.#fill())) throw unexpectedEnd();
+      if (!(yield* this.#fill())) throw unexpectedEnd();
       const part = this.#take(missing);
       missing -= part.length;
       yield part;
     }
   }
 
-  async #chunkSize(): Promise<number> {
-    const size = (await this.#line()).replace(/;.*/, '').trim();
+  *#chunkSize(): Parsing<number> {
+    const size = (yield* this.#line()).replace(/;.*/, '').trim();
     if (!/^[0-9a-f]{1,13}$/i.test(size)) throw malformed(`invalid chunk length ${quoted(size)}`);
     return Number.parseInt(size, 16);
   }
 
-  async #headers(budget: { bytes: number }): Promise<ResponseHeaders> {
+  *#headers(budget: { bytes: number }): Parsing<ResponseHeaders> {
     const headers = new ResponseHeaders();
     let header = '';
-    for (let line = await this.#line(budget); line !== ''; line = await this.#line(budget)) {
-      if (!/^[ \t]/.test(line)) {
+    for (let line = yield* this.#line(budget); line !== ''; line = yield* this.#line(budget)) {
+      if (line[0] !== ' ' && line[0] !== '\t') {
         headers.add(header);
         header = line;
       } else if (header === '') {
@@ -92,34 +129,32 @@ export class Http1Reader {
   }
 
   /** The next line without its line break. `budget` is the number of bytes that the whole head may still have. */
-  async #line(budget = { bytes: returnedBytesMax }): Promise<string> {
+  *#line(budget = { bytes: returnedBytesMax }): Parsing<string> {
     let line = '';
-    while (await this.#fill()) {
-      const end = this.#unread.indexOf('\n');
-      const part = this.#take(end === -1 ? Number.POSITIVE_INFINITY : end + 1);
-      budget.bytes -= part.length;
+    while (this.#at < this.#chunk.length || (yield* this.#fill())) {
+      const start = this.#at;
+      const end = this.#chunk.indexOf(lineFeed, start);
+      this.#at = end === -1 ? this.#chunk.length : end + 1;
+      budget.bytes -= this.#at - start;
       if (budget.bytes < 0)
         throw malformed(`server response headers exceeded ${headBytesMax} bytes; aborted`);
-      line += part.toString('latin1', 0, Math.max(0, returnedBytesMax - line.length));
-      if (end !== -1) return line.replace(/\r?\n$/, '');
+      const keptEnd = Math.min(end === -1 ? this.#at : end, start + returnedBytesMax - line.length);
+      line += this.#chunk.toString('latin1', start, keptEnd);
+      if (end !== -1) return line.endsWith('\r') ? line.slice(0, -1) : line;
     }
     throw unexpectedEnd();
   }
 
   #take(bytesMax: number): Buffer {
-    const part = this.#unread.subarray(0, bytesMax);
-    this.#unread = this.#unread.subarray(part.length);
+    const part = this.#chunk.subarray(this.#at, this.#at + bytesMax);
+    this.#at += part.length;
     return part;
   }
 
   /** Makes sure that there are unread bytes. False when the connection has ended. */
-  async #fill(): Promise<boolean> {
-    while (this.#unread.length === 0) {
-      const next = await this.#source.next();
-      if (next.done) return false;
-      this.#unread = next.value;
-    }
-    return true;
+  *#fill(): Parsing<boolean> {
+    while (this.#at === this.#chunk.length && !this.#hasEnded) yield null;
+    return !this.#hasEnded;
   }
 }
 

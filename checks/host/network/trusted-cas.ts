@@ -2,11 +2,13 @@
  * Certificate authorities that checks trust: those in the `ca_file` of the definition, or those of this host, as in Go and curl.
  * Node's built-in list lacks the authorities that companies install on their hosts.
  */
-import { constants, createHash, X509Certificate } from 'node:crypto';
+
+import { constants, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import tls from 'node:tls';
 import { LRUCache } from 'lru-cache';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { sharePending } from '../../../proto/share-pending.ts';
 import { cachedFile } from '../dns/resolver-files.ts';
 
 /** Debian, Fedora, openSUSE, RHEL and Alpine. The first file that exists is used. */
@@ -21,14 +23,20 @@ const { SSL_CERT_FILE, NODE_EXTRA_CA_CERTS } = process.env;
 const bundles = (SSL_CERT_FILE ? [SSL_CERT_FILE] : hostBundles).map((path) => cachedFile(path, String));
 const extraBundle = cachedFile(NODE_EXTRA_CA_CERTS ?? '', String);
 
-/** Certificates in PEM format; Node's built-in list if the host has none. */
-async function trustedPem(caFile: string): Promise<string> {
-  if (caFile !== '') return readFile(caFile, 'utf8');
+/** Checks that start together read a file once. */
+const readText = sharePending((path) => readFile(path, 'utf8'));
+let builtIn: string | undefined;
+
+/** Two texts with certificates in PEM format; Node's built-in list if the host has none. Joining them would copy 200 kB for each run. */
+async function trustedPems(caFile: string): Promise<readonly [main: string, extra: string]> {
+  if (caFile !== '') return [await readText(caFile), ''];
+  const extra = NODE_EXTRA_CA_CERTS ? await extraBundle() : '';
   for (const bundle of bundles) {
     const pem = await bundle();
-    if (pem !== '') return `${pem}\n${await extraBundle()}`;
+    if (pem !== '') return [pem, extra];
   }
-  return `${tls.rootCertificates.join('\n')}\n${await extraBundle()}`;
+  builtIn ??= tls.rootCertificates.join('\n');
+  return [builtIn, extra];
 }
 
 /** Accepts what Go accepts and OpenSSL rejects by default. */
@@ -41,22 +49,18 @@ const asGo: tls.SecureContextOptions = {
   secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT,
 };
 
-/** Loading a host's 150 authorities takes 0.1 s, so the contexts are cached. */
-const contexts = new LRUCache<string, tls.SecureContext>({ max: 16 });
+/** Loading a host's 150 authorities takes 0.1 s, so the contexts are cached, each with the texts from which it was made. */
+const contexts = new LRUCache<tls.SecureContext, ReadonlyArray<string | undefined>>({ max: 16 });
 
 /** The files are read for every run, so that a renewed certificate is used at once. */
 export async function secureContext({ caFile, certFile, keyFile }: TlsSettings): Promise<tls.SecureContext> {
-  const ca = await trustedPem(caFile);
-  const cert = certFile === '' ? undefined : await readFile(certFile, 'utf8');
-  const key = certFile === '' ? undefined : await readFile(keyFile || certFile, 'utf8');
-  const id = createHash('sha256')
-    .update(JSON.stringify([ca, cert, key]))
-    .digest('base64');
-  let context = contexts.get(id);
-  if (context === undefined) {
-    context = tls.createSecureContext({ ca, cert, key, ...asGo });
-    contexts.set(id, context);
-  }
+  const pems = await trustedPems(caFile);
+  const cert = certFile === '' ? undefined : await readText(certFile);
+  const key = certFile === '' ? undefined : await readText(keyFile || certFile);
+  const texts = [...pems, cert, key];
+  const [known] = [...contexts].find(([, its]) => its.every((text, at) => text === texts[at])) ?? [];
+  const context = known ?? tls.createSecureContext({ ca: pems.join('\n'), cert, key, ...asGo });
+  contexts.set(context, texts);
   return context;
 }
 
@@ -67,7 +71,7 @@ export async function trustedIssuerOf(
   certificate: X509Certificate,
   { caFile }: TlsSettings,
 ): Promise<X509Certificate | undefined> {
-  const pem = await trustedPem(caFile);
+  const pem = (await trustedPems(caFile)).join('\n');
   if (lastTrusted?.pem !== pem) {
     const texts = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
     lastTrusted = { pem, certificates: texts.map((text) => new X509Certificate(text)) };

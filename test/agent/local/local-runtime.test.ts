@@ -177,3 +177,21 @@ test('only the newest refused records are kept', async () => {
   );
   expect([value.length, value.at(-1).reason]).toEqual([16, '40']);
 });
+
+test('unchanged services and checks are not written again, but the time at which the agent ran is', async () => {
+  const host = new Host();
+  await host.start();
+  await host.clock.settleFor(40_000);
+  const written = new Set<string>();
+  host.disk.onOperation = ({ name, path }) => void (name === 'rename' && written.add(path));
+  await host.clock.settleFor(60_000);
+  expect(written).not.toContain('local/rows.state.json');
+  host.runtime.services.updateTtl('job', 'passing', 'done');
+  await host.clock.settleFor(20_000);
+  expect(written).toContain('local/rows.state.json');
+  await host.clock.settleFor(600_000);
+  const crashedMs = host.clock.wallMs();
+  host.disk.crash('all');
+  await host.start();
+  expect(host.runtime.lastRanMs).toBeGreaterThanOrEqual(crashedMs - 16_000);
+});

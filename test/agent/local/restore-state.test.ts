@@ -68,7 +68,7 @@ test('services and checks are added and removed, a service with its checks', () 
 test('an older check state gets the status of the catalog entry, and its counters are reset', () => {
   const state: SavedCheck = {
     ...{ id: 'a', fingerprint: 'f', status: 'passing', result: 'critical', successes: 0, failures: 1 },
-    ...{ output: 'x', changeOutput: 'y', changedWallMs: 5, resultWallMs: 6, statusForMs: 7 },
+    ...{ output: 'x', changedWallMs: 5, resultWallMs: 6, statusForMs: 7 },
   };
   const rows = { services: [], checks: [{ ...check('a', 'critical'), output: 'down' }, check('b')] };
   expect(reconcileCheckStates([state, { ...state, id: 'b' }], rows, 7)).toEqual([
@@ -76,7 +76,6 @@ test('an older check state gets the status of the catalog entry, and its counter
       ...state,
       status: 'critical',
       output: 'down',
-      changeOutput: 'down',
       result: null,
       failures: 0,
       statusForMs: 0,

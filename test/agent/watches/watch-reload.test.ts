@@ -1,7 +1,7 @@
-import { once } from 'node:events';
 import { afterEach, expect, test } from 'vitest';
 import type { WatchConfig } from '../../../agent/config/agent-config.ts';
 import { Watches } from '../../../agent/watches/watches.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { Logger } from '../../../proto/logger.ts';
 import { closeServers, httpServer } from '../../checks/host/servers.ts';
 
@@ -18,13 +18,13 @@ test('a reload neither repeats unchanged watches nor kills running handlers', as
   const port = await httpServer(
     (_, response) => void response.writeHead(200, { 'X-Consul-Index': 1 }).end('[]'),
   );
-  const runs: Array<{ program: string; signal: AbortSignal }> = [];
+  const runs: Array<{ program: string; signal: LightAbortSignal }> = [];
   const watches = new Watches({
     api: { origin: `http://127.0.0.1:${port}`, certificates: () => null },
     sandbox: {
       async run({ args }, { signal }) {
         runs.push({ program: args[0]!, signal });
-        await once(signal, 'abort');
+        await new Promise<void>((resolve) => signal.addEventListener('abort', resolve));
         return { ok: false, reason: 'stopped' };
       },
     },

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, expect, test } from 'vitest';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
@@ -5,7 +7,7 @@ import { httpCheck } from '../../../checks/types/http.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
-import { closedPort, closeServers, httpServer, rawServer, tcpServer } from '../host/servers.ts';
+import { closedPort, closeServers, httpServer, httpsServer, rawServer, tcpServer } from '../host/servers.ts';
 import { context } from '../real-host.ts';
 
 const checkType = httpCheck(hostHttp(hostLookup()), hostClock());
@@ -77,6 +79,31 @@ test("a refused connection and a timeout have Consul's texts", async () => {
   expect(await run(`http://127.0.0.1:${silent}/slow`, {}, { timeoutMs: 80 })).toMatchObject({
     status: 'critical',
     output: `Get "http://127.0.0.1:${silent}/slow": context deadline exceeded (Client.Timeout exceeded while awaiting headers)`,
+  });
+});
+
+test('a service that still serves its open connections, but accepts no new ones, is critical', async () => {
+  // It ignores `Connection: close`, so a client that kept the connection would get more responses.
+  const service = createServer((socket) => {
+    socket.on('data', () => socket.write('HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok'));
+    socket.on('error', () => {});
+  });
+  await once(service.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(service.address() as AddressInfo).port}/`;
+  expect((await run(url)).status).toBe('passing');
+  service.close();
+  expect(await run(url)).toMatchObject({
+    status: 'critical',
+    output: expect.stringContaining('connection refused'),
+  });
+});
+
+test('the certificate is read for an assertion on its expiry', async () => {
+  const port = await httpsServer('good', (_request, response) => response.end());
+  const keys = { tls_skip_verify: true, assert: { certificate_days: { warning: 100_000 } } };
+  expect(await run(`https://127.0.0.1:${port}/`, keys)).toMatchObject({
+    status: 'warning',
+    output: expect.stringContaining('the certificate is valid for'),
   });
 });
 

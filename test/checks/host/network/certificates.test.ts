@@ -10,7 +10,7 @@ afterAll(closeServers);
 async function endOf(name: CertificateName, settings: Partial<TlsSettings>) {
   const target = { host: 'localhost', port: await httpsServer(name, () => {}) };
   const tls = { ...trustTestCa, caFile: tlsFile('root.pem'), ...settings };
-  const { certificate } = await dialer.tcp({ target, tls, timeoutMs: 5_000 });
+  const { certificate } = await dialer.tcp({ target, tls, timeoutMs: 5_000, needsCertificate: true });
   return { ...certificate, validToMs: undefined, year: new Date(certificate!.validToMs).getUTCFullYear() };
 }
 

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { unlessAborted, withinDeadline } from '../../../../checks/host/network/deadline.ts';
 import { NetworkError } from '../../../../proto/check-host.ts';
+import type { LightAbortSignal } from '../../../../proto/light-abort.ts';
 
 const timedOut = () => new NetworkError('ETIMEDOUT', 'too late');
-const never = (signal: AbortSignal) => unlessAborted(signal, new Promise<never>(() => {}));
+const never = (signal: LightAbortSignal) => unlessAborted(signal, new Promise<never>(() => {}));
 
 /** Blocks this process, like SIGSTOP. */
 function pause(pauseMs: number): void {
@@ -12,7 +13,7 @@ function pause(pauseMs: number): void {
 
 test('a timeout rejects with the error of the work, or with the general one', async () => {
   await expect(withinDeadline({ timeoutMs: 1 }, timedOut, never)).rejects.toThrow('too late');
-  const detailedError = (signal: AbortSignal) =>
+  const detailedError = (signal: LightAbortSignal) =>
     never(signal).catch(() => {
       throw new Error('waited for 192.0.2.53');
     });

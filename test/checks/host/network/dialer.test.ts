@@ -23,7 +23,7 @@ test('a closed port refuses the connection', async () => {
 
 test('with TLS, the certificate is verified and returned', async () => {
   const port = await httpsServer('good', () => {});
-  const answer = await dialer.tcp({ ...at(port, 'localhost'), tls: trustTestCa });
+  const answer = await dialer.tcp({ ...at(port, 'localhost'), tls: trustTestCa, needsCertificate: true });
   expect(answer.certificate).toMatchObject({ subject: 'localhost' });
   const expired = await httpsServer('expired', () => {});
   await expect(dialer.tcp({ ...at(expired, 'localhost'), tls: trustTestCa })).rejects.toMatchObject({

@@ -79,6 +79,7 @@ async function startProxy(targetPort: number, status = 200) {
 function get(url: string, proxy: string) {
   const proxyFor: ProxyFor = () => new URL(proxy);
   return hostHttp(hostLookup(), proxyFor).request({
+    needsCertificate: true,
     ...{ method: 'GET', url, headers: [], body: '', tls: trustTestCa },
     ...{ timeoutMs: 10_000, bodyBytesMax: 1_000, redirectsMax: 0 },
   });

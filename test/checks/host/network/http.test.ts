@@ -29,6 +29,7 @@ function get(url: string, more: Partial<HttpRequest> = {}) {
     timeoutMs: 3_000,
     bodyBytesMax: 1_000,
     redirectsMax: 10,
+    needsCertificate: true,
     ...more,
   });
 }

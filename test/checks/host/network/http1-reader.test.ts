@@ -3,11 +3,12 @@ import { Http1Reader } from '../../../../checks/host/network/http1-reader.ts';
 
 /** Status and body, or the error of the headers. `bytes` is the size of the chunks. */
 async function read(answer: string, { method = 'GET', bytes = 1_000_000 } = {}): Promise<string> {
-  async function* source() {
-    const all = Buffer.from(answer, 'latin1');
-    for (let at = 0; at < all.length; at += bytes) yield all.subarray(at, at + bytes);
-  }
-  const reader = new Http1Reader(source());
+  const all = Buffer.from(answer, 'latin1');
+  let at = 0;
+  const reader = new Http1Reader(async () => {
+    at += bytes;
+    return at - bytes < all.length ? all.subarray(at - bytes, at) : null;
+  });
   let head: Awaited<ReturnType<Http1Reader['head']>>;
   try {
     head = await reader.head(method);
@@ -125,10 +126,8 @@ test('the response to HEAD has no body, whatever its headers say', async () => {
 });
 
 test('endless headers are an error after 10 MiB, and use little memory', async () => {
-  async function* endless() {
-    yield Buffer.from('HTTP/1.1 200 OK\r\n');
-    const block = Buffer.from(`X-A: ${'a'.repeat(60_000)}\r\n`);
-    for (;;) yield block;
-  }
-  await expect(new Http1Reader(endless()).head('GET')).rejects.toThrow('headers exceeded 10485760 bytes');
+  const first = [Buffer.from('HTTP/1.1 200 OK\r\n')];
+  const block = Buffer.from(`X-A: ${'a'.repeat(60_000)}\r\n`);
+  const reader = new Http1Reader(async () => first.pop() ?? block);
+  await expect(reader.head('GET')).rejects.toThrow('headers exceeded 10485760 bytes');
 });

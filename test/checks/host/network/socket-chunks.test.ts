@@ -1,0 +1,35 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { afterAll, expect, test, vi } from 'vitest';
+import { chunksOf } from '../../../../checks/host/network/socket-chunks.ts';
+import { LightAbortController } from '../../../../proto/light-abort.ts';
+import { closeServers, tcpServer } from '../servers.ts';
+
+afterAll(closeServers);
+
+async function open(port: number) {
+  const socket = connect(port, '127.0.0.1').on('error', () => {});
+  await once(socket, 'connect');
+  const abort = new LightAbortController();
+  return { socket, abort, next: chunksOf(socket, abort.signal) };
+}
+
+test('the socket pauses while chunks are unread, and no byte is lost', async () => {
+  const { socket, next } = await open(await tcpServer((peer) => peer.end(Buffer.alloc(10_000_000))));
+  await vi.waitUntil(() => socket.isPaused(), 10_000);
+  expect(socket.bytesRead).toBeLessThan(1_000_000);
+  let bytes = 0;
+  for (let chunk = await next(); chunk !== null; chunk = await next()) bytes += chunk.length;
+  expect(bytes).toBe(10_000_000);
+});
+
+test('an abort and a reset connection reject', async () => {
+  const port = await tcpServer((peer) => peer.on('data', () => peer.resetAndDestroy()));
+  const aborted = await open(port);
+  const waiting = aborted.next();
+  aborted.abort.abort(new Error('stopped'));
+  await expect(waiting).rejects.toThrow('stopped');
+  const reset = await open(port);
+  reset.socket.write('request');
+  await expect(reset.next()).rejects.toMatchObject({ code: 'ECONNRESET' });
+});
