@@ -9,7 +9,7 @@ export function withChecksum(content: object): object {
 }
 
 /** About the size of a part. */
-const partLength = 32_768;
+const partLength = 262_144;
 
 /**
  * The JSON of `withChecksum({ value })` in parts, so that a long array is never in memory as one text. `value` must be defined, and must not

@@ -94,7 +94,10 @@ async function start(product: string, at: number): Promise<Started> {
   const agent = await cluster.addClient(
     values.api ? { enable_script_checks: true } : { enable_local_script_checks: true, checks },
   );
-  if (values.api) for (const check of checks) await put(agent, '/v1/agent/check/register', check);
+  for (let next = 0; values.api && next < checks.length; next += 50) {
+    const some = checks.slice(next, next + 50);
+    await Promise.all(some.map((check) => put(agent, '/v1/agent/check/register', check)));
+  }
   const failing = async () => {
     const response = await fetch(`http://127.0.0.1:${agent.port}/v1/agent/checks`);
     const rows = Object.values((await response.json()) as Record<string, { Status: string }>);
