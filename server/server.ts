@@ -97,7 +97,7 @@ export class Server {
   #address: Endpoint | null = null;
   #consensus: Consensus | null = null;
   #leaderTasks: LeaderTasks | null = null;
-  #stopBackfill = async (): Promise<void> => {};
+  #stopEventTasks = async (): Promise<void> => {};
   #monitor: ServerMonitor | null = null;
   #leftMs = Number.NEGATIVE_INFINITY;
   #stopGossip: () => void = () => {};
@@ -226,7 +226,7 @@ export class Server {
     this.#stopping.abort();
     this.#leaderTasks?.stop();
     this.#monitor?.alarm.stop();
-    await this.#stopBackfill();
+    await this.#stopEventTasks();
     await consensus?.stop();
     await this.#transport.stop();
   }
@@ -349,7 +349,9 @@ export class Server {
     consensus.raftNode.start();
     const { events } = consensus;
     const backfill = { events, clock, logger, otherServers: () => this.#others(), rpc };
-    this.#stopBackfill = startTask((signal) => backfillEvents(backfill, signal));
+    this.#stopEventTasks = startTask(async (signal) => {
+      await Promise.all([backfillEvents(backfill, signal), consensus.history.index.follow(clock, signal)]);
+    });
     this.#followAddresses();
     for (const listener of this.#onCluster) listener(consensus);
     this.#onCluster.clear();
@@ -393,7 +395,7 @@ export class Server {
     }
     this.#ports.logger.warn('deleted the corrupt Raft log; copying it again from the leader');
     this.#consensus = null;
-    await this.#stopBackfill();
+    await this.#stopEventTasks();
     await consensus.stop();
     await Consensus.wipe(this.#ports.disk, this.#folders());
     await this.#enter(identity);

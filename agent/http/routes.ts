@@ -31,6 +31,7 @@ import type { DescribedRoute } from './route.ts';
 import { checkValueRoutes } from './ui/check-values.ts';
 import { clusterStatusRoutes } from './ui/cluster-status.ts';
 import { gossipStatusRoutes } from './ui/gossip-status.ts';
+import { listRoutes } from './ui/lists.ts';
 import { remoteWorkRoutes } from './ui/remote-work.ts';
 import { statusPageRoutes } from './ui/status-page.ts';
 
@@ -57,6 +58,7 @@ export const allRoutes = {
   ...cursorRoutes,
   ...historyRoutes,
   ...problemRoutes,
+  ...listRoutes,
   ...notifyRoutes,
   ...localEventRoutes,
   ...userEventRoutes,

@@ -1,7 +1,7 @@
 /** The web page at `/ui` of every agent. */
 import { render } from 'preact';
+import { useAllProblems } from './data/lists.ts';
 import { hasData, isStale, startLive } from './data/live.ts';
-import { startProblems } from './data/problems.ts';
 import { startSilences } from './data/silences.ts';
 import { startStatus, status } from './data/status.ts';
 import { CheckPage } from './pages/check.tsx';
@@ -52,6 +52,12 @@ function View() {
   );
 }
 
+/** For the title. The overview reads the counts with its problems. */
+function ProblemCounter() {
+  useAllProblems({ limit: 0 });
+  return null;
+}
+
 function Page() {
   const [list = ''] = path.value;
   return (
@@ -75,6 +81,7 @@ function Page() {
           ))}
         </nav>
       </header>
+      {list !== '' && hasData.value && <ProblemCounter />}
       <TroubleBanner />
       <main id="main" class={isStale.value && list !== 'cluster' ? 'stale' : ''}>
         <View />
@@ -91,6 +98,5 @@ startRouting();
 startStatus();
 startSilences();
 startTitle();
-void startLive();
-void startProblems();
+startLive();
 render(<Page />, document.getElementById('page')!);

@@ -1,24 +1,19 @@
 /** The title and the icon of the tab have the number of problems. */
 import { effect } from '@preact/signals';
+import { problemCounts } from './data/lists.ts';
 import { hasData, isStale } from './data/live.ts';
-import { openProblems, problemList } from './data/problems.ts';
 import { status } from './data/status.ts';
 import { path } from './route.ts';
-import { countProblems } from './text/problems.ts';
 
 const colors = { bad: '#b3261e', warn: '#a86a00', good: '#2f7d4f' };
 
 export function startTitle(): void {
   effect(() => {
-    const open = openProblems.value;
-    const count = isStale.value
-      ? '!'
-      : hasData.value && problemList.value !== null
-        ? `${countProblems(open)}`
-        : '?';
+    const counts = problemCounts.value;
+    const count = isStale.value ? '!' : hasData.value && counts !== null ? `${counts.Open}` : '?';
     const subject = path.value.findLast((part) => part !== 'checks') ?? status.value?.Datacenter ?? '';
     document.title = [count === '0' ? '' : `(${count})`, subject, 'rollcall'].filter(Boolean).join(' ');
-    const isBad = isStale.value || open.some(({ Severity }) => Severity === 'critical');
+    const isBad = isStale.value || counts?.Severity === 'critical';
     setIcon(
       count === '0' ? '✓' : count.length > 3 ? '1k+' : count,
       colors[isBad ? 'bad' : count === '0' ? 'good' : 'warn'],

@@ -58,7 +58,21 @@ export function compileEventFilter(
   serviceOf: ServiceLookup,
   labelsOf: LabelLookup = () => ({}),
 ): (event: HealthEvent) => boolean {
-  const tests: Array<(event: HealthEvent) => boolean> = [];
+  const hasNames = compileNameFilter(filter, serviceOf, labelsOf);
+  if (filter.expression === '') return hasNames;
+  const matches = passWhenTooLong(compileFilter(filter.expression, eventFields));
+  return (event) => hasNames(event) && matches(event);
+}
+
+type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'>;
+
+/** As `compileEventFilter`, without the expression. */
+export function compileNameFilter(
+  filter: EventFilter,
+  serviceOf: ServiceLookup,
+  labelsOf: LabelLookup,
+): (event: EventNames) => boolean {
+  const tests: Array<(event: EventNames) => boolean> = [];
   if (filter.kinds.length > 0) {
     const kinds = new Set<string>(filter.kinds.flatMap(kindsOf));
     tests.push((event) => kinds.has(event.Kind));
@@ -82,7 +96,6 @@ export function compileEventFilter(
   for (const [name, value] of filter.labels.map(parseLabel)) {
     tests.push((event) => labelsOf(event.Node, event.Check)[name] === value);
   }
-  if (filter.expression !== '') tests.push(passWhenTooLong(compileFilter(filter.expression, eventFields)));
   return (event) => tests.every((test) => test(event));
 }
 
@@ -102,9 +115,9 @@ function passWhenTooLong(test: (event: HealthEvent) => boolean): (event: HealthE
 }
 
 function addNames(
-  tests: Array<(event: HealthEvent) => boolean>,
+  tests: Array<(event: EventNames) => boolean>,
   names: readonly string[],
-  nameOf: (event: HealthEvent) => string,
+  nameOf: (event: EventNames) => string,
 ): void {
   if (names.length === 0) return;
   const wanted = new Set(names);

@@ -5,6 +5,8 @@
 import type { ServiceHistoryAnswer } from '../../proto/rpc.ts';
 import { affectsDiscovery } from '../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
+import { forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 
 type Span = ServiceHistoryAnswer['spans'][number];
@@ -28,13 +30,13 @@ export interface Instance {
 const unknownStatuses = new Set(['', 'pending', 'left']);
 const downStatuses = new Set(['failed', 'critical', 'stale']);
 
-export function instancesOf(catalog: Catalog, service: string): Instance[] {
-  return catalog.nodesWithService(service).flatMap((node) =>
-    catalog
-      .servicesOf(node)
-      .filter(({ name }) => name === service)
-      .map(({ id }) => instanceOf(catalog, node, id)),
-  );
+export function* instancesOf(catalog: Catalog, service: string): Work<Instance[]> {
+  const instances: Instance[] = [];
+  yield* forEachSliced(catalog.nodesWithService(service), (node) => {
+    for (const { id, name } of catalog.servicesOf(node))
+      if (name === service) instances.push(instanceOf(catalog, node, id));
+  });
+  return instances;
 }
 
 function instanceOf(catalog: Catalog, node: string, serviceId: string): Instance {
@@ -61,18 +63,21 @@ export function availabilityNow(instances: readonly Instance[]): string {
 }
 
 /** Replays the changes of all parts in the order of their times. */
-export function availabilityOverTime(
+export function* availabilityOverTime(
   instances: readonly Instance[],
-  spansOf: (node: string, check: string) => readonly Span[],
-): Span[] {
-  const changes = instances.flatMap((instance) => {
+  spansOf: (instance: Instance, check: string) => readonly Span[],
+): Work<Span[]> {
+  const changes: Array<{ span: Span; part: Part; parts: readonly Part[] }> = [];
+  for (const instance of instances) {
     const parts = instance.parts.map((part) => ({ ...part, status: '' }));
-    return parts.flatMap((part) => spansOf(instance.node, part.check).map((span) => ({ span, part, parts })));
-  });
-  changes.sort((a, b) => a.span.fromMs - b.span.fromMs);
+    for (const part of parts)
+      for (const span of spansOf(instance, part.check)) changes.push({ span, part, parts });
+    yield;
+  }
+  const sorted = yield* sortSliced(changes, (a, b) => a.span.fromMs - b.span.fromMs);
   const counts = { up: 0, down: 0, unknown: instances.length };
   const spans: Span[] = [];
-  for (const { span, part, parts } of changes) {
+  yield* forEachSliced(sorted, ({ span, part, parts }) => {
     counts[healthOf(parts)] -= 1;
     part.status = span.status;
     counts[healthOf(parts)] += 1;
@@ -80,7 +85,7 @@ export function availabilityOverTime(
     if (spans.at(-1)?.fromMs === span.fromMs) spans.pop();
     const status = availabilityOf(counts);
     if (status !== (spans.at(-1)?.status ?? '')) spans.push({ status, fromMs: span.fromMs });
-  }
+  });
   return spans;
 }
 

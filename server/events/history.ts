@@ -2,14 +2,16 @@
 
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
 import { canReadEvent } from '../../proto/acl/event-access.ts';
-import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { HistoryAnswer, HistoryQuery, HistorySpan, ServiceHistoryAnswer } from '../../proto/rpc.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { type HourMark, hourMs } from '../fsm/core-state.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';
-import { availabilityNow, availabilityOverTime, instancesOf } from './availability.ts';
-import { HistoryIndex, type HistorySource, type Timeline } from './history-index.ts';
+import { availabilityNow, availabilityOverTime, type Instance, instancesOf } from './availability.ts';
+import { EventIndex, type IndexSource } from './event-index.ts';
+import { type Timeline, timelinesOf } from './timelines.ts';
 
 /** Maximum number of spans in one answer; the oldest are omitted. */
 const spansMax = 10_000;
@@ -23,7 +25,7 @@ const upStatuses = new Set(['passing', 'alive']);
 const unknownStatuses = new Set(['', 'pending']);
 
 export interface HistoryPorts {
-  readonly source: HistorySource;
+  readonly source: IndexSource;
   readonly clock: Clock;
   /** Time of the cluster. */
   elapsedMs(): number;
@@ -50,22 +52,28 @@ interface Span {
 }
 
 export class History {
+  readonly index: EventIndex;
   readonly #ports: HistoryPorts;
-  readonly #index: HistoryIndex;
 
   constructor(ports: HistoryPorts) {
     this.#ports = ports;
-    this.#index = new HistoryIndex(ports.source);
+    this.index = new EventIndex(ports.source, ports.clock);
   }
 
   /** The id of the check may have belonged to another service before: `access` decides about each output. */
   async read(query: HistoryQuery, access: Access = fullAccess): Promise<HistoryAnswer> {
     const { source, clock } = this.#ports;
-    await this.#index.catchUp();
+    await this.index.catchUp();
     const { last: offset, logId } = source;
     const knownMs = await this.#knownFromMs();
+    const timelines = await runSliced(clock, timelinesOf(this.index.columns, query.node, [query.check]));
     const untilMs = clock.wallMs();
-    const { spans, present, statusSinceMs } = this.#spans(query, knownMs, untilMs);
+    const { spans, present, statusSinceMs } = this.#spans(
+      query,
+      timelines.get(query.check),
+      knownMs,
+      untilMs,
+    );
     return {
       spans: await this.#shown(spans, present, access),
       changes: spans.filter((span) => span.offset !== 0 && span.fromMs > query.sinceMs).length,
@@ -73,7 +81,7 @@ export class History {
       untilMs,
       statusSinceMs,
       leaderless:
-        query.check === '' ? this.#index.leaderLosses.filter(({ toMs }) => toMs > query.sinceMs) : [],
+        query.check === '' ? this.index.leaderLosses.filter(({ toMs }) => toMs > query.sinceMs) : [],
       truncated: knownMs > query.sinceMs || spans.length > spansMax,
       offset,
       logId,
@@ -82,29 +90,37 @@ export class History {
 
   /** Uses the instances and checks that are registered now. */
   async readService(name: string, sinceMs: number): Promise<ServiceHistoryAnswer> {
-    await this.#index.catchUp();
-    const knownMs = await this.#knownFromMs();
+    await this.index.catchUp();
+    return runSliced(this.#ports.clock, this.#service(name, sinceMs, await this.#knownFromMs()));
+  }
+
+  *#service(name: string, sinceMs: number, knownMs: number): Work<ServiceHistoryAnswer> {
+    const instances = yield* instancesOf(this.#ports.state().catalog, name);
+    const timelines = new Map<Instance, Map<string, Timeline>>();
+    for (const instance of instances) {
+      const checks = instance.parts.map(({ check }) => check);
+      timelines.set(instance, yield* timelinesOf(this.index.columns, instance.node, checks));
+      yield;
+    }
     const untilMs = this.#ports.clock.wallMs();
-    const instances = instancesOf(this.#ports.state().catalog, name);
-    const times = instances.flatMap(({ node, parts }) =>
-      parts.map(({ check }) => this.#index.timeline(node, check)?.timesMs ?? []),
+    const times = [...timelines.values()].flatMap((own) =>
+      Array.from(own.values(), ({ timesMs }) => timesMs),
     );
-    const fromMs = limitPeriod(times, sinceMs, untilMs);
-    const spans = availabilityOverTime(
-      instances,
-      (node, check) => this.#spans({ node, check, sinceMs: fromMs }, knownMs, untilMs).spans,
-    );
+    const fromMs = yield* limitPeriod(times, sinceMs, untilMs);
+    const spans = yield* availabilityOverTime(instances, (instance, check) => {
+      const query = { node: instance.node, check, sinceMs: fromMs };
+      return this.#spans(query, timelines.get(instance)!.get(check), knownMs, untilMs).spans;
+    });
     return { status: availabilityNow(instances), spans: spans.slice(-serviceSpansMax), untilMs };
   }
 
-  #spans(query: HistoryQuery, knownMs: number, untilMs: number) {
+  #spans(query: HistoryQuery, timeline: Timeline | undefined, knownMs: number, untilMs: number) {
     const present = this.#present(query);
-    const timeline = this.#index.timeline(query.node, query.check);
     const restored = this.#restored(timeline, present);
     const timesMs = timeline === undefined ? [] : this.#possibleTimes(timeline, untilMs);
     const spans =
-      timeline === undefined || timeline.offsets.length === 0
-        ? unchanged(timeline?.before ?? present?.status ?? '', present?.sinceMs ?? knownMs, query.sinceMs)
+      timeline === undefined
+        ? unchanged(present?.status ?? '', present?.sinceMs ?? knownMs, query.sinceMs)
         : spansOf({ ...timeline, timesMs }, present !== null, restored, knownMs, {
             fromMs: query.sinceMs,
             untilMs,
@@ -133,9 +149,9 @@ export class History {
 
   /** Start of the known history; 0 when all events are stored. */
   async #knownFromMs(): Promise<number> {
-    const { first } = this.#index;
+    const { first } = this.index.columns;
     if (first === 1) return 0;
-    const event = await this.#event(first);
+    const event = await this.index.event(first);
     if (event === null) return 0;
     const change = { offsets: [first], timesMs: [Date.parse(event.Time)] };
     return this.#possibleTimes(change, this.#ports.clock.wallMs())[0]!;
@@ -177,29 +193,25 @@ export class History {
   }
 
   async #output(offset: number, access: Access): Promise<string> {
-    const event = await this.#event(offset);
+    const event = await this.index.event(offset);
     return event !== null && canReadEvent(access, event) ? event.Output : '';
-  }
-
-  /** Null when the event has been trimmed. */
-  async #event(offset: number) {
-    try {
-      const [stored] = await this.#ports.source.read(offset - 1, { limit: 1, bytesMax: 1 });
-      return stored?.event ?? null;
-    } catch (error) {
-      if (isExpected(error, 'OFFSET_TRIMMED')) return null;
-      throw error;
-    }
   }
 }
 
 /** Halves the period until it has few enough changes, and returns its start. Sorting millions of changes would block the server. */
-function limitPeriod(times: ReadonlyArray<readonly number[]>, sinceMs: number, untilMs: number): number {
-  const changesAfter = (ms: number) =>
-    times.reduce((sum, list) => sum + list.length - 1 - list.findLastIndex((atMs) => atMs <= ms), 0);
+function* limitPeriod(
+  times: ReadonlyArray<readonly number[]>,
+  sinceMs: number,
+  untilMs: number,
+): Work<number> {
   let fromMs = sinceMs;
-  while (fromMs < untilMs && changesAfter(fromMs) > serviceChangesMax)
-    fromMs = Math.ceil((fromMs + untilMs) / 2);
+  for (; fromMs < untilMs; fromMs = Math.ceil((fromMs + untilMs) / 2)) {
+    let changes = 0;
+    yield* forEachSliced(times, (list) => {
+      changes += list.length - 1 - list.findLastIndex((atMs) => atMs <= fromMs);
+    });
+    if (changes <= serviceChangesMax) break;
+  }
   return fromMs;
 }
 

@@ -194,14 +194,16 @@ describeWithPeers('the web page', ['chromium'], () => {
   test('does not say that everything is passing when the problems cannot be read', async () => {
     await setCheck('passing', '200 OK');
     await open('/ui', 'Everything is passing');
-    await page.route('**/v1/problems', (route) => route.fulfill({ status: 500 }));
+    await page.route('**/v1/lists/problems?*', (route) => route.fulfill({ status: 500 }));
     onTestFinished(() => page.unrouteAll());
     await waitForHeading('The current state is unknown');
     expect(await page.title()).toMatch(/^\(!\)/);
   });
 
   test('a new page shows the last recorded failures when the problems cannot be read', async () => {
-    await page.route('**/v1/problems', (route) => route.fulfill({ status: 500, body: 'No cluster leader' }));
+    await page.route('**/v1/lists/problems?*', (route) =>
+      route.fulfill({ status: 500, body: 'No cluster leader' }),
+    );
     onTestFinished(() => page.unrouteAll());
     await open('/ui', 'The current state is unknown');
     expect(await page.locator('.problems').textContent()).toMatch(/was critical\s*shop answers on web/);
@@ -246,6 +248,43 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.goto(`${pageUrl}status`);
     await waitForHeading('Example status');
     expect(outside).toEqual([]);
+    await agent.process.kill();
+  });
+
+  test('an outage of many nodes is one entry; long lists have pages, and the search covers all rows', async () => {
+    const agent = await fleet.start('many', ['--dev']);
+    const register = (n: number) =>
+      agent.fetch('PUT', '/v1/catalog/register', {
+        Node: `host-${n}`,
+        Address: '192.0.2.1',
+        NodeMeta: { zone: 'b' },
+        Check: { CheckID: 'disk', Status: 'critical', Output: 'x'.repeat(4_000), Definition: {} },
+      });
+    await fleet.until(
+      'the agent leads',
+      async () => (await agent.get<string>('/v1/status/leader')) || undefined,
+    );
+    await Promise.all(Array.from({ length: 120 }, (_, n) => register(n)));
+    await page.goto(`${agent.url}/ui`);
+    await waitForHeading('120 problems');
+    await page.getByText('All have zone=b').waitFor();
+    await page.getByText('Show the nodes').click();
+    await page.getByRole('button', { name: 'Next' }).click();
+    await page.getByText('101 to 120 of 120 are shown').waitFor();
+    await page.getByRole('link', { name: 'host-119' }).first().waitFor();
+    await page.getByRole('button', { name: 'Acknowledge …' }).click();
+    await page.getByLabel('Your name').fill('Ada');
+    await page.getByRole('button', { name: 'Acknowledge all 120' }).click();
+    await page
+      .getByText('acknowledged by Ada', { exact: false })
+      .filter({ hasNotText: ' of 120' })
+      .first()
+      .waitFor();
+    await page.getByRole('link', { name: 'Checks', exact: true }).click();
+    await page.getByText('1 to 100 of 120 are shown').waitFor();
+    await page.getByRole('searchbox').fill('host-99');
+    await page.getByText('1 of 120', { exact: true }).waitFor();
+    expect(errors).toEqual([]);
     await agent.process.kill();
   });
 

@@ -4,13 +4,14 @@ import { Command } from 'commander';
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
 import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { type Api, parseJson } from '../http-api.ts';
-import { type CheckNames, findTargets } from '../names.ts';
-import { Exit, type Io, stripControlChars } from '../terminal.ts';
+import { type CheckNames, findTargets, unlessFailed } from '../names.ts';
+import { type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {
   readonly by?: string;
 }
 
+const pageRows = 1_000;
 /** First digits of the log id, the offset of the first event, and sometimes the check. */
 const incidentForm = /^[0-9a-f]{8}-\d+(-|$)/;
 
@@ -35,7 +36,7 @@ export function command(io: Io): Command {
 async function targetsOf(api: Api, failure: string): Promise<Array<Record<string, string>>> {
   if (incidentForm.test(failure)) return [{ Incident: failure }];
   // The catalog may no longer have the node or check of an open problem.
-  const problems = await openProblems(api);
+  const problems = await openProblems(api, failure);
   const problem = problems.find(
     ({ ID, Node, CheckID }) => failure === ID || failure === (CheckID === '' ? Node : `${Node}/${CheckID}`),
   );
@@ -53,12 +54,22 @@ async function targetsOf(api: Api, failure: string): Promise<Array<Record<string
   }));
 }
 
-/** Empty if the token may acknowledge, but not read. */
-async function openProblems(api: Api): Promise<readonly ApiProblem[]> {
-  try {
-    return (await api.json('/v1/problems')).Problems;
-  } catch (error) {
-    if (error instanceof Exit) return [];
-    throw error;
+/** Those that the name can stand for. Empty if the token may acknowledge, but not read. */
+async function openProblems(api: Api, name: string): Promise<readonly ApiProblem[]> {
+  const [node = '', ...check] = name.split('/');
+  const selections = [
+    { node, check: check.join('/') },
+    { service: name },
+    ...(/^\d[\w-]*$/.test(name) ? [{ q: name }] : []),
+  ];
+  const problems = new Map<string, ApiProblem>();
+  for (const selection of selections) {
+    for (let offset = 0, count = 1; offset < count; offset += pageRows) {
+      const query = { ...selection, offset: `${offset}`, limit: `${pageRows}`, output: '0' };
+      const page = await unlessFailed(api.json('/v1/lists/problems', query));
+      for (const { Problem } of page?.Rows ?? []) problems.set(Problem.ID, Problem);
+      count = page?.Matching ?? 0;
+    }
   }
+  return [...problems.values()];
 }

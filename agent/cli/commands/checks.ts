@@ -5,7 +5,7 @@ import { formatDuration } from '../../../proto/text/duration.ts';
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { requireNode, unknownName, warnIfHidden } from '../names.ts';
+import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from '../names.ts';
 import { timeOrAge } from '../output/age.ts';
 import { firstLine, printTable } from '../output/table.ts';
 import { wrap } from '../output/width.ts';
@@ -14,7 +14,7 @@ import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 type AddedKeys = 'RollcallStatus' | 'LastChange' | Exclude<keyof ApiLocalCheck, keyof CatalogCheck>;
 /** Agents of Consul lack the keys that rollcall adds, and only `--local` has those of a local check. */
-export type ApiCheck = Omit<ApiLocalCheck, AddedKeys> & Partial<Pick<ApiLocalCheck, AddedKeys>>;
+type ApiCheck = Omit<ApiLocalCheck, AddedKeys> & Partial<Pick<ApiLocalCheck, AddedKeys>>;
 
 interface Options extends SharedOptions, WatchOptions {
   readonly local?: boolean;
@@ -23,6 +23,7 @@ interface Options extends SharedOptions, WatchOptions {
   readonly status?: string;
 }
 
+const nameFields = ['Node', 'ServiceID', 'ServiceName', 'CheckID', 'Name'] as const;
 /** Worst status first. */
 const order = ['critical', 'stale', 'warning', 'maintenance', 'pending', 'passing'];
 
@@ -43,14 +44,15 @@ export function command(io: Io): Command {
 
 async function show(name: string | undefined, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const all = await read(options, api);
-  if (all.length === 0) await warnIfHidden(api, io);
-  if (options.node !== undefined && all.every(({ Node }) => Node !== options.node)) {
+  const found = await read(name, options, api);
+  const named = name === undefined ? found : found.filter((check) => namesOf(check).includes(name));
+  if (found.length === 0) await warnIfHidden(api, io);
+  if (options.node !== undefined && found.every(({ Node }) => Node !== options.node)) {
     await requireNode(api, options.node);
   }
-  const named = name === undefined ? all : all.filter((check) => namesOf(check).includes(name));
   if (name !== undefined && named.length === 0) {
-    throw unknownName('node, service or check', name, new Set(all.flatMap(namesOf)));
+    const known = options.local ? found.flatMap(namesOf) : await similarNames(api, nameFields, name);
+    if (!known?.includes(name)) throw unknownName('node, service or check', name, known ?? []);
   }
   const checks = named
     .filter((check) => options.node === undefined || check.Node === options.node)
@@ -82,20 +84,24 @@ async function printOutput(check: ApiCheck, io: Io): Promise<void> {
   await io.print(`\n${stripControlChars(`${check.Node}/${check.CheckID}`)}\n${lines.join('')}`);
 }
 
-export function textOf(check: ApiCheck): string {
+function textOf(check: ApiCheck): string {
   return statusOf(check) === 'maintenance' ? check.Notes : check.Output;
 }
 
-function namesOf({ Node, ServiceID, ServiceName, CheckID, Name }: ApiCheck): string[] {
-  return [Node, ServiceID, ServiceName, CheckID, Name].filter(Boolean);
+function namesOf(check: ApiCheck): string[] {
+  return nameFields.map((field) => check[field]).filter(Boolean);
 }
 
-async function read(options: Options, api: Api): Promise<readonly ApiCheck[]> {
-  if (options.local) return Object.values(await api.json('/v1/agent/checks'));
-  return api.json('/v1/health/state/any', options.stale ? { stale: '' } : {});
+/** The servers select. The result can have more than is asked for: their statuses are those of Consul. */
+async function read(name: string | undefined, options: Options, api: Api): Promise<readonly ApiCheck[]> {
+  const { local, node, status = 'any' } = options;
+  if (local) return Object.values(await api.json('/v1/agent/checks'));
+  const query = { stale: options.stale ? '' : undefined, filter: name && anyEquals(nameFields, name) };
+  if (node) return api.json(`/v1/health/node/${encodeURIComponent(node)}`, query);
+  return api.json(`/v1/health/state/${status === 'maintenance' ? 'critical' : status}`, query);
 }
 
-export function byWorst(a: ApiCheck, b: ApiCheck): number {
+function byWorst(a: ApiCheck, b: ApiCheck): number {
   return (
     rank(a) - rank(b) ||
     a.Node.localeCompare(b.Node) ||
@@ -104,7 +110,7 @@ export function byWorst(a: ApiCheck, b: ApiCheck): number {
   );
 }
 
-export function statusOf(check: ApiCheck): string {
+function statusOf(check: ApiCheck): string {
   return check.RollcallStatus ?? check.Status;
 }
 

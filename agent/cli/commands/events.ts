@@ -10,12 +10,23 @@ import {
   makeFollowingClient,
   readLocal,
   type SelectionOptions,
+  searchLog,
   selectionOf,
   withExitErrors,
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
 import type { Api } from '../http-api.ts';
-import { catalogChecks, checksNamed, namesOf, requireNode, unknownName, warnIfHidden } from '../names.ts';
+import {
+  anyEquals,
+  type CheckNames,
+  checkNameFields,
+  isKnownName,
+  list,
+  requireNode,
+  similarNames,
+  unknownName,
+  warnIfHidden,
+} from '../names.ts';
 import { formatRecord } from '../output/format-event.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 
@@ -33,8 +44,6 @@ interface Options extends SharedOptions, SelectionOptions {
 type Shown = HealthEvent | GapRecord | PositionRecord | LocalRecord;
 
 const lastDefault = 20;
-/** Number of events that are searched for `--last` with a filter. */
-const searchMax = 10_000;
 const execTimeoutMs = 60_000;
 
 export function command(io: Io): Command {
@@ -111,21 +120,26 @@ async function showEvents(given: Options, io: Io): Promise<void> {
 /** `--check SERVICE` selects the checks that the service has now. `--local` must not wait for servers. */
 async function withChecksOfServices(api: Api, options: Options): Promise<Options> {
   if (options.check === undefined || options.local) return options;
-  const checks = await catalogChecks(api);
-  const ids = options.check.flatMap((name) => checksNamed(checks, name)).map(({ CheckID }) => CheckID);
-  return { ...options, check: [...new Set([...options.check, ...ids])] };
+  const ids = new Set(options.check);
+  for (const name of options.check) {
+    if (await isKnownName(api, ['CheckID'], name)) continue;
+    const query = { stale: '', filter: anyEquals(['ServiceID', 'ServiceName'], name) };
+    for (const { CheckID } of (await list<CheckNames>(api, '/v1/health/state/any', query)) ?? [])
+      ids.add(CheckID);
+  }
+  return { ...options, check: [...ids] };
 }
 
 async function explainNoEvents(api: Api, options: Options, io: Io): Promise<void> {
   const { node = [], service = [], check = [], local } = options;
   await warnIfHidden(api, io);
   for (const name of node) await requireNode(api, name);
-  if (local || service.length + check.length === 0) return;
-  const known = new Set((await catalogChecks(api)).flatMap(namesOf));
-  const unknown = [...service, ...check].find((name) => !known.has(name));
-  if (unknown === undefined || known.size === 0) return;
-  // No error: a service without checks is not among the known names.
-  await io.printError(`rollcall: ${unknownName('service or check', unknown, known).message}\n`);
+  for (const name of local ? [] : [...service, ...check]) {
+    const known = await similarNames(api, checkNameFields, name);
+    // No error: a service that was removed may still have events.
+    if (known?.includes(name) === false)
+      await io.printError(`rollcall: ${unknownName('service or check', name, known).message}\n`);
+  }
 }
 
 /** The node may be added later, so the command still waits for its events. */
@@ -155,28 +169,22 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
     await api.get('/v1/events', { limit: '1' });
     yield* makeFollowingClient(api, io).records(cursor === undefined ? start : { ...start, cursor });
   } else if (after !== undefined) yield* makeClient(api).read(start);
-  else {
-    const isFiltered = Object.keys(selection).length > 0;
-    yield* await newest(
-      makeClient(api).read({ ...start, last: isFiltered ? Math.max(last, searchMax) : last }),
-      last,
-    );
-  }
+  else if (Object.keys(selection).length === 0) yield* makeClient(api).read({ ...start, last });
+  else if (last > 0) yield* await newestMatching(api, options, signal);
 }
 
-/** The last `count` events, with the gaps between them. */
-async function newest(
-  records: AsyncIterable<HealthEvent | GapRecord>,
-  count: number,
-): Promise<Array<HealthEvent | GapRecord>> {
-  const kept: Array<HealthEvent | GapRecord> = [];
-  let events = 0;
-  for await (const record of records) {
-    kept.push(record);
-    if ('Kind' in record) events += 1;
-    for (; events > count; kept.shift()) if ('Kind' in kept[0]!) events -= 1;
+/** The last events that match, oldest first, with the gaps between and after them. */
+async function newestMatching(api: Api, options: Options, signal: AbortSignal): Promise<Shown[]> {
+  const events: HealthEvent[] = [];
+  let gaps: GapRecord[] = [];
+  for await (const { Events, Gaps } of searchLog(api, options, options.last)) {
+    events.push(...Events.slice(0, options.last - events.length).map(({ Event }) => Event));
+    gaps = Gaps.map((Gap) => ({ Gap }));
+    if (events.length === options.last || signal.aborted) break;
   }
-  return kept;
+  const first = events.length === options.last ? events.at(-1)!.Offset : 0;
+  const offsetOf = (record: HealthEvent | GapRecord) => ('Gap' in record ? record.Gap.From : record.Offset);
+  return [...events, ...gaps.filter(({ Gap }) => Gap.From > first)].sort((a, b) => offsetOf(a) - offsetOf(b));
 }
 
 async function* fromGossip(api: Api, options: Options, signal: AbortSignal, io: Io): AsyncGenerator<Shown> {

@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { pathSegment } from '../http-api.ts';
-import { memberNames, unknownName } from '../names.ts';
+import { anyEquals, memberNames, unknownName } from '../names.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 
 const statusAlive = 1;
@@ -24,7 +24,7 @@ export function command(io: Io): Command {
         throw names === undefined || names.includes(node) ? error : unknownName('node', node, names);
       });
       if (options.format === 'json') return printJson(io, { Node: node, Pruned: options.prune === true });
-      const members = await api.json('/v1/agent/members');
+      const members = await api.json('/v1/agent/members', { filter: anyEquals(['Name'], node) });
       const status = members?.find(({ Name }) => Name === node)?.Status;
       const isAlive = status === statusAlive || status === statusLeaving;
       const gone = options.prune ? 'was removed' : 'has left';

@@ -5,11 +5,19 @@ import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ApiHistory } from '../../http/events/history-schemas.ts';
 import { apiOf, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
-import type { Api } from '../http-api.ts';
-import { type CheckNames, checksNamed, namesOf, unknownName, warnIfHidden } from '../names.ts';
+import type { Api, Query } from '../http-api.ts';
+import {
+  checkNameFields,
+  checksNamed,
+  checksOfNode,
+  namesOf,
+  similarNames,
+  unknownName,
+  warnIfHidden,
+} from '../names.ts';
 import { formatHistory, summaryRow } from '../output/format-history.ts';
 import { printTable } from '../output/table.ts';
-import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 interface Options extends SharedOptions, WatchOptions {
@@ -39,8 +47,7 @@ export function command(io: Io): Command {
 
 async function showAll(name: string, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const { subjects, known } = await find(api, name);
-  if (known.size === 0) await warnIfHidden(api, io);
+  const { subjects, count } = await find(api, name);
   const wanted = subjects.slice(0, subjectsMax);
   const shown: ApiHistory[] = [];
   await io.progress(
@@ -49,11 +56,18 @@ async function showAll(name: string, options: Options, io: Io): Promise<void> {
       for (const subject of wanted) shown.push(await readHistory(api, subject, options));
     },
   );
-  if (shown.every(({ Spans }) => Spans.length === 0)) throw unknown(name, known, options);
-  if (options.format === 'json') return printJson(io, shown);
+  if (shown.every(({ Spans }) => Spans.length === 0)) {
+    if (count === 0) throw await unknown(api, name, io);
+    throw new Exit(exitFailed, `no events of ${stripControlChars(name)} since ${options.since}`);
+  }
+  const rest =
+    count > shown.length ? `… and ${count - shown.length} more; use NODE/CHECK for one of them.\n` : '';
+  if (options.format === 'json') {
+    await printJson(io, shown);
+    return io.printError(rest);
+  }
   await show(shown, options, io);
-  const rest = subjects.length - shown.length;
-  if (rest > 0) await io.print(`… and ${rest} more; use NODE/CHECK for one of them.\n`);
+  await io.print(rest);
 }
 
 /** Prints the first history with a timeline and the others as a table. */
@@ -74,47 +88,50 @@ function readHistory(api: Api, { node, check }: Subject, { since }: Options): Pr
 }
 
 /**
- * A node with its checks, or all checks of a service or with this id, or NODE/CHECK. A name that is not in the catalog may belong to
- * a removed node or check that is still in the event log.
+ * A node with its checks, or all checks of a service or with this id, or NODE/CHECK. `count` is the number of those in the catalog; of too
+ * many, `subjects` has the worst. A name that is not in the catalog may belong to a removed node or check that is still in the event log.
  */
-async function find(
-  api: Api,
-  name: string,
-): Promise<{ readonly subjects: readonly Subject[]; readonly known: ReadonlySet<string> }> {
-  const rows = await api.json('/v1/health/state/any');
-  const nodes = (await api.json('/v1/catalog/nodes')).map(({ Node }) => Node);
-  const checks = rows
-    .filter(({ CheckID }) => !hasNoEvents(CheckID))
-    .toSorted((a, b) => a.Node.localeCompare(b.Node) || a.CheckID.localeCompare(b.CheckID));
-  const known = new Set([...nodes, ...checks.flatMap(namesOf)]);
-  const select = (wanted: readonly CheckNames[]) =>
-    wanted.map(({ Node: node, CheckID: check }) => ({ node, check }));
-  if (nodes.includes(name)) {
-    const own = select(checks.filter(({ Node }) => Node === name));
-    return { known, subjects: [{ node: name, check: '' }, ...own] };
+async function find(api: Api, name: string): Promise<{ subjects: readonly Subject[]; count: number }> {
+  if (name === '') throw new Exit(exitUsage, 'the name is empty');
+  if ((await api.json('/v1/lists/nodes', { node: name, limit: '0' })).Total > 0) {
+    const { subjects, count } = await findChecks(api, { node: name });
+    return { subjects: [{ node: name, check: '' }, ...subjects], count: count + 1 };
   }
-  const named = select(checks.filter((row) => namesOf(row).includes(name)));
-  if (named.length > 0) return { known, subjects: named };
-  const slash = name.indexOf('/');
-  const removed =
-    slash === -1 ? { node: name, check: '' } : { node: name.slice(0, slash), check: name.slice(slash + 1) };
-  if (slash === -1) return { known, subjects: [removed] };
-  const onNode = select(
-    checksNamed(
-      checks.filter(({ Node }) => Node === removed.node),
-      removed.check,
-    ),
+  const named = await findChecks(api, { named: name });
+  if (named.count > 0) return named;
+  const [node, check] = splitPath(name);
+  const onNode = check === '' ? [] : checksNamed(await checksWithEvents(api, node), check);
+  const subjects = onNode.map(({ CheckID }) => ({ node, check: CheckID }));
+  return { subjects: subjects.length > 0 ? subjects : [{ node, check }], count: subjects.length };
+}
+
+async function findChecks(api: Api, query: Query) {
+  const found = await api.json('/v1/lists/checks', { ...query, limit: `${subjectsMax}`, output: '0' });
+  return { subjects: found.Rows.map(({ Node, ID }) => ({ node: Node, check: ID })), count: found.Matching };
+}
+
+/** Without those that Consul has for gossip and maintenance. Their changes are node and maintenance events. */
+async function checksWithEvents(api: Api, node: string) {
+  const checks = await checksOfNode(api, node);
+  return checks.filter(({ CheckID }) => CheckID !== serfHealth && !isMaintenanceId(CheckID));
+}
+
+/** Check ids may contain slashes, names of nodes do not. */
+function splitPath(name: string): [node: string, check: string] {
+  const [node = '', ...check] = name.split('/');
+  return [node, check.join('/')];
+}
+
+async function unknown(api: Api, name: string, io: Io): Promise<Exit> {
+  await warnIfHidden(api, io);
+  const [node, check] = splitPath(name);
+  const [similar = node] =
+    (await similarNames(api, check === '' ? ['Node', ...checkNameFields] : ['Node'], node)) ?? [];
+  const checks = check === '' ? [] : await checksWithEvents(api, similar);
+  const known = [similar, ...checks.flatMap(namesOf).map((each) => `${similar}/${each}`)];
+  return unknownName(
+    'node, service or check',
+    name,
+    known.filter((each) => each !== node),
   );
-  const paths = checks.flatMap((row) => namesOf(row).map((each) => `${row.Node}/${each}`));
-  return { known: new Set(paths), subjects: onNode.length > 0 ? onNode : [removed] };
-}
-
-/** Checks that Consul has for gossip and maintenance. Their changes are node and maintenance events. */
-function hasNoEvents(check: string): boolean {
-  return check === serfHealth || isMaintenanceId(check);
-}
-
-function unknown(name: string, known: ReadonlySet<string>, { since }: Options): Exit {
-  if (known.has(name)) return new Exit(exitFailed, `no events of ${stripControlChars(name)} since ${since}`);
-  return unknownName('node, service or check', name, known);
 }

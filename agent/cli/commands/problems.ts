@@ -1,7 +1,9 @@
 /** `rollcall problems`: what is wrong now, and who was notified. */
 import { Command } from 'commander';
-import type { ApiProblem, ApiProblemList } from '../../http/notify/problems-schemas.ts';
-import { expectedText, headlineOf, nodesText, notifiedText, outputOf } from '../../ui/text/problems.ts';
+import { countProblems, notifiedText } from '../../../proto/problem-summary.ts';
+import type { ProblemCounts } from '../../../proto/schema/lists.ts';
+import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
+import { expectedText, headlineOf, nodesText, outputOf } from '../../ui/text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { timeOrAge } from '../output/age.ts';
 import { paintStatus } from '../output/colors.ts';
@@ -23,14 +25,14 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   const list = await apiOf(options, io).json('/v1/problems');
   if (options.format === 'json') return printJson(io, list);
   const entries = expectedLast(list.Problems).map((problem) => formatProblem(problem, io.display));
-  await io.print(`${[summaryOf(list), ...entries].join('\n\n')}\n`);
+  await io.print(`${[summaryOf(countProblems(list)), ...entries].join('\n\n')}\n`);
 }
 
-export function summaryOf(list: ApiProblemList): string {
-  return [headlineOf(list), expectedText(list), nodesText(list)].filter(Boolean).join('; ');
+export function summaryOf(counts: ProblemCounts): string {
+  return [headlineOf(counts), expectedText(counts), nodesText(counts)].filter(Boolean).join('; ');
 }
 
-export function expectedLast(problems: readonly ApiProblem[]): ApiProblem[] {
+function expectedLast(problems: readonly ApiProblem[]): ApiProblem[] {
   return problems.toSorted((a, b) => Number(a.Expected) - Number(b.Expected));
 }
 

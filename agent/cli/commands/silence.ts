@@ -5,7 +5,7 @@ import { formatDuration } from '../../../proto/text/duration.ts';
 import type { AddedSilence, ApiSilence } from '../../http/notify/silences-schemas.ts';
 import { apiOf, durationMs, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { type Api, parseJson, pathSegment } from '../http-api.ts';
-import { catalogChecks, checksNamed, requireNode } from '../names.ts';
+import { isKnownName, requireNode } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io, isTerminal, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
@@ -95,9 +95,8 @@ async function resolveNames(
     });
   }
   if (check === undefined || service !== undefined) return options;
-  const checks = await catalogChecks(api);
-  const isCheck = checks.some(({ CheckID, Name }) => [CheckID, Name].includes(check));
-  return isCheck || checksNamed(checks, check).length === 0 ? options : { node, service: check };
+  if (await isKnownName(api, ['CheckID', 'Name'], check)) return options;
+  return (await isKnownName(api, ['ServiceID', 'ServiceName'], check)) ? { node, service: check } : options;
 }
 
 async function list(options: SharedOptions & { all?: boolean }, io: Io): Promise<void> {

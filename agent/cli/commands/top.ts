@@ -25,7 +25,7 @@ export function command(io: Io): Command {
         throw new Exit(exitUsage, 'top needs a terminal: use `ssh -t`, or `rollcall problems --watch`');
       }
       // A wrong address or token is an ordinary error. Later errors are shown on the screen.
-      await apiOf(options, io).get('/v1/agent/members');
+      await apiOf(options, io).get('/v1/status/gossip');
       const { showTop } = await import('../top/screen.ts');
       const quit = new AbortController();
       const data = new ClusterData(

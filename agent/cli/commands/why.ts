@@ -6,7 +6,7 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import type { ApiCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import { makeClient, readLocal, withExitErrors } from '../events/event-client.ts';
+import { readLocal, searchLog } from '../events/event-client.ts';
 import { type Api, HttpError } from '../http-api.ts';
 import { requireNode, warnIfHidden } from '../names.ts';
 import { ago } from '../output/age.ts';
@@ -14,8 +14,9 @@ import { formatRecord } from '../output/format-event.ts';
 import { formatEvidence } from '../output/format-evidence.ts';
 import { Exit, exitFailed, type Io, isTerminal, stripControlChars } from '../terminal.ts';
 
-/** Number of events that are searched, of all nodes. */
-const searchMax = 100_000;
+const pageEvents = 20;
+/** More than an agent keeps of what it gets by gossip. */
+const localEventsMax = 100_000;
 const kinds = ['node.failed', 'node.evidence', 'node.recovered', 'node.left', 'node.reaped'];
 
 export function command(io: Io): Command {
@@ -57,7 +58,7 @@ async function readWarning(api: Api, node: string): Promise<ApiCheck | undefined
 }
 
 async function printFromLog(
-  events: readonly HealthEvent[],
+  { events, logSince }: NodeEvents,
   warning: ApiCheck | undefined,
   node: string,
   options: SharedOptions,
@@ -69,9 +70,8 @@ async function printFromLog(
   if (warning !== undefined && failed === undefined)
     return options.format === 'json' ? printJson(io, [warning]) : undefined;
   if (failed === undefined) {
-    await warnIfHidden(apiOf(options, io), io);
-    await requireNode(apiOf(options, io), node);
-    throw noFailure(node, `among the last ${searchMax} events`);
+    if (!(await requireNode(apiOf(options, io), node))) await warnIfHidden(apiOf(options, io), io);
+    throw noFailure(node, `in the event log${logSince && `, which begins at ${logSince}`}`);
   }
   const evidence = events.filter(
     (event) => event === failed || (event.Kind === 'node.evidence' && event.Ref === failed.Offset),
@@ -96,7 +96,7 @@ async function printFromGossip(
   options: SharedOptions,
   io: Io,
 ): Promise<void> {
-  const events = await readLocal(api, { node: [node], kind: kinds }, searchMax);
+  const events = await readLocal(api, { node: [node], kind: kinds }, localEventsMax);
   const at = events.findLastIndex((event) => event.Kind === 'node.failed');
   const failed = events[at];
   if (failed === undefined) {
@@ -129,9 +129,20 @@ function noFailure(node: string, where: string): Exit {
   return new Exit(exitFailed, `no failure of ${stripControlChars(node)} ${where}`);
 }
 
-async function readHistory(api: Api, node: string): Promise<HealthEvent[]> {
-  const records = makeClient(api).read({ last: searchMax, nodes: [node], kinds });
+interface NodeEvents {
+  /** Oldest first. They reach back at least to the latest failure. */
+  readonly events: readonly HealthEvent[];
+  /** Without a failure: the time of the oldest event in the log; '' if none has been deleted. */
+  readonly logSince: string;
+}
+
+async function readHistory(api: Api, node: string): Promise<NodeEvents> {
   const events: HealthEvent[] = [];
-  for await (const record of withExitErrors(api, records)) if ('Offset' in record) events.push(record);
-  return events;
+  let logSince = '';
+  for await (const { Events, Since } of searchLog(api, { node: [node], kind: kinds }, pageEvents)) {
+    events.push(...Events.map(({ Event }) => Event));
+    logSince = Since;
+    if (Events.some(({ Event }) => Event.Kind === 'node.failed')) break;
+  }
+  return { events: events.reverse(), logSince };
 }

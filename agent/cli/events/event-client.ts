@@ -9,6 +9,7 @@ import {
   type LocalEvent,
   RequestError,
 } from '../../client/index.ts';
+import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
 import { type Api, HttpError, unreachable } from '../http-api.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 
@@ -69,6 +70,21 @@ export async function* withExitErrors<Item>({ base }: Api, items: AsyncIterable<
     if (error instanceof ConnectionError) throw unreachable(base, error);
     throw error;
   }
+}
+
+/** Searches the whole event log, from the newest event back. Each answer has at most `limit` events, and may have none. */
+export async function* searchLog(
+  api: Api,
+  { kind, node, service, check, status, tag, label, filter }: SelectionOptions,
+  limit: number,
+): AsyncGenerator<ApiFoundEvents> {
+  const query = { kind, node, service, check, status, tag, label, filter, limit: String(limit) };
+  let before = 0;
+  do {
+    const found = await api.json('/v1/events/search', { ...query, before: String(before) });
+    yield found;
+    before = found.Before;
+  } while (before !== 0);
 }
 
 /** The newest `last` events that the agent received by gossip, oldest first. */

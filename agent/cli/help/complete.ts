@@ -1,13 +1,12 @@
 /** `rollcall __complete WORD…`: completions of the last word, from the definitions of the commands and the names in the catalog. */
 import type { Argument, Command, Option } from 'commander';
 import { type AgentOptions, apiOf } from '../common-options.ts';
-import { catalogChecks, memberNames } from '../names.ts';
+import { memberNames, type NameField, unlessFailed } from '../names.ts';
 import type { Io } from '../terminal.ts';
 
 /** The shell accepts no input while it waits. */
 const agentTimeoutMs = 2_000;
 
-type NameField = 'Node' | 'ServiceName' | 'CheckID';
 const anyName: readonly NameField[] = ['Node', 'ServiceName', 'CheckID'];
 /** Names that an option takes, or the argument of a command. */
 const nameFields: Readonly<Record<string, readonly NameField[]>> = {
@@ -63,7 +62,7 @@ type Candidates = readonly string[] | ':files' | ':folders';
 
 async function candidates(at: Position, current: string, io: Io): Promise<Candidates> {
   const { command, option, argumentCount } = at;
-  if (option !== undefined) return valuesOf(option, at, io);
+  if (option !== undefined) return valuesOf(option, at, current, io);
   const help = command.createHelp();
   const flags = help.visibleOptions(command).map(({ long, description }) => `${long}\t${description}`);
   if (current.startsWith('-')) return flags;
@@ -72,12 +71,13 @@ async function candidates(at: Position, current: string, io: Io): Promise<Candid
   const argument = command.registeredArguments.find(
     ({ variadic }, index) => variadic || index === argumentCount,
   );
-  return argument === undefined ? flags : valuesOf(argument, at, io);
+  return argument === undefined ? flags : valuesOf(argument, at, current, io);
 }
 
 async function valuesOf(
   target: Option | Argument,
   { command, values }: Position,
+  current: string,
   io: Io,
 ): Promise<Candidates> {
   if (target.argChoices !== undefined) return target.argChoices;
@@ -86,14 +86,19 @@ async function valuesOf(
   if (/<(folder|directory)>/.test(usage)) return ':folders';
   const fields = nameFields['flags' in target ? `--${target.name()}` : command.name()];
   const usesAgent = command.options.some(({ long }) => long === '--http-addr');
-  return fields !== undefined && usesAgent ? readNames(fields, values, io) : [];
+  return fields !== undefined && usesAgent ? readNames(fields, current, values, io) : [];
 }
 
-async function readNames(fields: readonly NameField[], options: AgentOptions, io: Io): Promise<string[]> {
+async function readNames(
+  fields: readonly NameField[],
+  prefix: string,
+  options: AgentOptions,
+  io: Io,
+): Promise<string[]> {
   const api = apiOf(options, { ...io, signal: AbortSignal.timeout(agentTimeoutMs) });
-  // Members are known without servers, and their list is much shorter.
+  // Members are known without servers.
   const names = fields.every((field) => field === 'Node')
     ? await memberNames(api)
-    : (await catalogChecks(api)).flatMap((row) => fields.map((field) => row[field] ?? ''));
+    : (await unlessFailed(api.json('/v1/lists/names', { field: fields, prefix })))?.Names;
   return [...new Set(names)].filter((name) => /^\P{Cc}+$/u.test(name)).sort();
 }

@@ -1,13 +1,18 @@
-/** The data of `rollcall top`. Each source is read on its own: members are also known while no server responds. */
+/**
+ * The data of `rollcall top`: the counts, and the rows of the open tab. Each source is read on its own: members are also known while no server
+ * responds.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { ListedCheck, ListPage } from '../../../proto/schema/lists.ts';
 import type { ApiMember } from '../../http/consul/row-schemas.ts';
-import type { ApiProblemList } from '../../http/notify/problems-schemas.ts';
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
-import { type ApiCheck, byWorst } from '../commands/checks.ts';
-import { makeClient, withExitErrors } from '../events/event-client.ts';
+import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
+import type { ApiProblemPage } from '../../http/ui/lists-schemas.ts';
 import type { Api } from '../http-api.ts';
+
+export type TabName = 'problems' | 'checks' | 'members' | 'events';
 
 export interface Source<Value> {
   /** The last response; null before the first one. */
@@ -18,48 +23,72 @@ export interface Source<Value> {
   error: string;
 }
 
-const eventsMax = 200;
+/** The filter finds the others. */
+const rowsMax = 200;
+/** The details show this much of an output. */
+const outputMax = 16_384;
 /** Without servers, an agent needs 3 s for the status. */
 const responseMsMax = 4_000;
 
 export class ClusterData {
   readonly status = emptySource<ClusterStatus>();
-  readonly problems = emptySource<ApiProblemList>();
-  /** Worst first. */
-  readonly checks = emptySource<readonly ApiCheck[]>();
+  readonly gossip = emptySource<GossipStatus>();
+  readonly problems = emptySource<ApiProblemPage>();
+  readonly checks = emptySource<ListPage<ListedCheck>>();
   readonly members = emptySource<readonly ApiMember[]>();
   /** Newest first. */
   readonly events = emptySource<readonly HealthEvent[]>();
   readonly #api: Api;
   readonly #intervalMs: number;
+  #tab: TabName = 'problems';
+  #filter = '';
+  /** Aborted when the tab or the filter changes. */
+  #selection = new AbortController();
 
   constructor(api: Api, intervalMs: number) {
     this.#api = api;
     this.#intervalMs = intervalMs;
   }
 
+  /** The rows of this tab that match are read at once, and then repeatedly. */
+  select(tab: TabName, filter: string): void {
+    if (tab === this.#tab && filter === this.#filter) return;
+    if (tab !== this.#tab && (tab === 'members' || tab === 'events')) Object.assign(this[tab], emptySource());
+    [this.#tab, this.#filter] = [tab, filter];
+    this.#selection.abort();
+    this.#selection = new AbortController();
+  }
+
   /** Reads all sources repeatedly until the signal. */
   async poll(signal: AbortSignal, onChange: () => void): Promise<void> {
     const api = this.#api;
-    const repeat = async <Value>(source: Source<Value>, read: () => Promise<Value>) => {
+    signal.addEventListener('abort', () => this.#selection.abort(), { once: true });
+    const repeat = async <Value>(source: Source<Value>, read: () => Promise<Value> | null, isList = true) => {
       while (!signal.aborted) {
+        const wake = isList ? this.#selection.signal : signal;
         try {
           Object.assign(source, { value: await read(), readAtMs: Date.now(), error: '' });
         } catch (error) {
           source.error = messageOf(error);
         }
         onChange();
-        await pause(this.#intervalMs, undefined, { signal }).catch(() => {});
+        await pause(this.#intervalMs, undefined, { signal: wake }).catch(() => {});
       }
     };
+    const pageOf = (tab: TabName) =>
+      tab === this.#tab ? { q: this.#filter, limit: `${rowsMax}`, output: `${outputMax}` } : { limit: '0' };
+    const readMembers = async () => (await api.json('/v1/agent/members')) ?? [];
+    const readEvents = async () =>
+      (await api.json('/v1/events/search', { q: this.#filter, limit: `${rowsMax}` })).Events.map(
+        ({ Event }) => Event,
+      );
     await Promise.all([
-      repeat(this.status, () => api.json('/v1/status/cluster')),
-      repeat(this.problems, () => api.json('/v1/problems')),
-      repeat(this.checks, async () =>
-        (await api.json('/v1/health/state/any', { stale: '' })).toSorted(byWorst),
-      ),
-      repeat(this.members, async () => (await api.json('/v1/agent/members')) ?? []),
-      repeat(this.events, () => readEvents(api, signal)),
+      repeat(this.status, () => api.json('/v1/status/cluster'), false),
+      repeat(this.gossip, () => api.json('/v1/status/gossip'), false),
+      repeat(this.problems, () => api.json('/v1/lists/problems', pageOf('problems'))),
+      repeat(this.checks, () => api.json('/v1/lists/checks', { recorded: '', ...pageOf('checks') })),
+      repeat(this.members, () => (this.#tab === 'members' ? readMembers() : null)),
+      repeat(this.events, () => (this.#tab === 'events' ? readEvents() : null)),
     ]);
   }
 
@@ -72,12 +101,4 @@ export class ClusterData {
 
 function emptySource<Value>(): Source<Value> {
   return { value: null, readAtMs: Date.now(), error: '' };
-}
-
-async function readEvents(api: Api, signal: AbortSignal): Promise<HealthEvent[]> {
-  const events: HealthEvent[] = [];
-  for await (const record of withExitErrors(api, makeClient(api).read({ last: eventsMax, signal }))) {
-    if ('Offset' in record) events.unshift(record);
-  }
-  return events;
 }

@@ -1,7 +1,5 @@
 /** The first lines of `rollcall top`: leader, counts, and a banner while the data is not current. */
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
-import { statusOf } from '../commands/checks.ts';
-import { stateOf } from '../commands/members.ts';
 import { summaryOf } from '../commands/problems.ts';
 import { clockTime, staleSince } from '../output/age.ts';
 import { paint, paintStatus } from '../output/colors.ts';
@@ -11,10 +9,10 @@ import type { ClusterData, Source } from './cluster-data.ts';
 
 /** Why the screen may be wrong; empty while the data is current. */
 export function warningsOf(data: ClusterData, shown: Source<unknown>, nowMs: number): string[] {
-  const { status, checks, members } = data;
+  const { status, checks, gossip } = data;
   const warnings =
     status.value?.Leader === '' && data.problemOf(status, nowMs) === '' ? [noLeader(status.value)] : [];
-  const late = [shown, checks, members, status].find((source) => data.problemOf(source, nowMs) !== '');
+  const late = [shown, checks, gossip, status].find((source) => data.problemOf(source, nowMs) !== '');
   if (late === undefined) return warnings;
   const age = late.value === null ? 'NO DATA' : staleSince(late.readAtMs, nowMs);
   return [...warnings, `${age}: ${data.problemOf(late, nowMs)}`];
@@ -27,9 +25,9 @@ function noLeader({ Servers }: ClusterStatus): string {
 }
 
 export function titleLines(data: ClusterData, display: Display, nowMs: number): string[] {
-  const { status, problems, checks, members } = data;
+  const { status, problems, checks, gossip } = data;
   const isCurrent = status.value?.Leader !== '' && data.problemOf(problems, nowMs) === '';
-  const summary = isCurrent && problems.value !== null ? summaryOf(problems.value) : 'unknown';
+  const summary = isCurrent && problems.value !== null ? summaryOf(problems.value.Counts) : 'unknown';
   const { Agent = '?', Datacenter = '?', Leader = '?' } = status.value ?? {};
   const time = ` ${clockTime(new Date(nowMs).toISOString(), nowMs)}`;
   const width = display.columns - time.length;
@@ -37,19 +35,17 @@ export function titleLines(data: ClusterData, display: Display, nowMs: number): 
   return [
     padded(cutEnd(title, width), width) + time,
     cutEnd(`Status   ${summary}`, display.columns),
-    countLine('Checks   ', checks.value?.map(statusOf), display),
-    countLine('Members  ', members.value?.map(stateOf).sort(), display),
+    countLine('Checks   ', checks.value?.Statuses.map(({ Status, Count }) => [Status, Count]) ?? [], display),
+    countLine('Members  ', Object.entries(gossip.value?.Counts ?? {}).sort(), display),
   ];
 }
 
 function countLine(
   label: string,
-  states: readonly string[] | undefined,
+  counts: ReadonlyArray<readonly [state: string, count: number]>,
   { columns, colors }: Display,
 ): string {
-  const counts = new Map<string, number>();
-  for (const state of states ?? []) counts.set(state, (counts.get(state) ?? 0) + 1);
-  const text = [...counts].map(([state, count]) => `${count} ${state}`).join(', ');
+  const text = counts.map(([state, count]) => `${count} ${state}`).join(', ');
   const line = cutEnd(label + stripControlChars(text || '-'), columns);
   return colors ? line.replaceAll(/\d+ (\w+)/g, (part, state) => paintStatus(state, part)) : line;
 }

@@ -1,13 +1,12 @@
 /** The lists of `rollcall top`. */
+import { notifiedText } from '../../../proto/problem-summary.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
-import { notifiedText, outputOf } from '../../ui/text/problems.ts';
-import { statusOf, textOf } from '../commands/checks.ts';
+import { outputOf } from '../../ui/text/problems.ts';
 import { stateOf, typeOf } from '../commands/members.ts';
-import { expectedLast } from '../commands/problems.ts';
 import { ago } from '../output/age.ts';
 import { formatEvidence } from '../output/format-evidence.ts';
 import { firstLine } from '../output/table.ts';
-import type { ClusterData } from './cluster-data.ts';
+import type { ClusterData, TabName } from './cluster-data.ts';
 
 export interface Row {
   /** The selection follows it when the order changes. */
@@ -17,19 +16,23 @@ export interface Row {
 }
 
 export interface Tab {
-  readonly name: 'problems' | 'checks' | 'members' | 'events';
+  readonly name: TabName;
   readonly header: readonly string[];
   /** Columns that a narrow terminal leaves out. */
   readonly optional?: readonly string[];
-  rows(data: ClusterData, nowMs: number): Row[];
+  /** Those that match the filter. */
+  rows(data: ClusterData, nowMs: number, filter: string): Row[];
+  /** Number of rows that match, if `rows` has only the first of them. */
+  matching?(data: ClusterData): number | undefined;
 }
 
 export const tabs: readonly Tab[] = [
   {
     name: 'problems',
     header: ['Status', 'Node', 'Service', 'Check', 'Since', 'Output'],
+    matching: ({ problems }) => problems.value?.Matching,
     rows: ({ problems }, nowMs) =>
-      expectedLast(problems.value?.Problems ?? []).map((problem) => ({
+      (problems.value?.Rows ?? []).map(({ Problem: problem }) => ({
         key: problem.ID,
         cells: [
           problem.Expected ? `(${problem.Status})` : problem.Status,
@@ -46,24 +49,21 @@ export const tabs: readonly Tab[] = [
     name: 'checks',
     optional: ['Service'],
     header: ['Status', 'Node', 'Service', 'Check', 'Since', 'Output'],
+    matching: ({ checks }) => checks.value?.Matching,
     rows: ({ checks }, nowMs) =>
-      (checks.value ?? []).map((check) => ({
-        key: `${check.Node}/${check.CheckID}`,
-        cells: [
-          statusOf(check),
-          check.Node,
-          check.ServiceName,
-          check.CheckID,
-          ago(check.LastChange, nowMs),
-          firstLine(textOf(check)),
-        ],
-        details: () => textOf(check),
-      })),
+      (checks.value?.Rows ?? []).map(({ Node, ID, Status, ServiceName, Since, Notes, Output }) => {
+        const text = Status === 'maintenance' ? Notes : Output;
+        return {
+          key: `${Node}/${ID}`,
+          cells: [Status, Node, ServiceName, ID, ago(Since, nowMs), firstLine(text)],
+          details: () => text,
+        };
+      }),
   },
   {
     name: 'members',
     header: ['State', 'Node', 'Address', 'Type', 'DC'],
-    rows: ({ members }) =>
+    rows: ({ members }, _, filter) =>
       (members.value ?? [])
         // `failed` has the highest number.
         .toSorted((a, b) => b.Status - a.Status || a.Name.localeCompare(b.Name))
@@ -80,7 +80,8 @@ export const tabs: readonly Tab[] = [
             Object.entries(member.Tags)
               .map((tag) => tag.join('='))
               .join('\n'),
-        })),
+        }))
+        .filter(({ cells }) => cells.some((cell) => cell.toLowerCase().includes(filter.toLowerCase()))),
   },
   {
     name: 'events',

@@ -35,6 +35,7 @@ export class TopView {
     else if (key === 'ESCAPE' && this.#mode === 'list') this.#filter = '';
     else if (key === 'ENTER' || key === 'ESCAPE') this.#toggleDetails();
     else this.#move(key);
+    this.#data.select(this.#tab.name, this.#filter);
     return true;
   }
 
@@ -50,11 +51,8 @@ export class TopView {
       this.#tabLine(),
     ];
     const height = Math.max(2, display.rows - heading.length - 1);
-    const filter = this.#filter.toLowerCase();
     this.#pageRows = height - 1;
-    this.#rows = this.#tab
-      .rows(this.#data, nowMs)
-      .filter(({ cells }) => cells.some((cell) => cell.toLowerCase().includes(filter)));
+    this.#rows = this.#tab.rows(this.#data, nowMs, this.#filter);
     const body =
       this.#mode === 'details'
         ? this.#details(display.columns, height)
@@ -129,10 +127,13 @@ export class TopView {
 
   #emptyText(isStale: boolean): string {
     const { name } = this.#tab;
-    if (this.#data[name].value === null) return `Waiting for the ${name} …`;
-    if (this.#data.members.value?.length === 0) return nodesHidden;
+    // Of a list that was not open, only the count is known.
+    if (this.#data[name].value === null || this.#tab.matching?.(this.#data))
+      return `Waiting for the ${name} …`;
+    if (this.#data.gossip.value?.Members.length === 0) return nodesHidden;
     if (isStale && this.#filter === '') return `The current ${name} are unknown.`;
-    return this.#filter === '' ? `There are no ${name}.` : `No ${name} match the filter.`;
+    if (this.#filter === '') return `There are no ${name}.`;
+    return `No ${name === 'events' ? 'recent events' : name} match the filter.`;
   }
 
   #details(columns: number, height: number): string[] {
@@ -151,9 +152,16 @@ export class TopView {
   #footer(): string {
     if (this.#mode === 'filter') return `Filter: ${this.#filter}_   Enter keep  Esc clear`;
     if (this.#mode === 'details') return 'q quit  Esc back  ↑↓ scroll';
-    const position = this.#rows.length === 0 ? '' : `${this.#index + 1} of ${this.#rows.length}`;
+    const { length } = this.#rows;
+    const matching = this.#tab.matching?.(this.#data) ?? length;
+    const all = this.#tab.name === 'events' ? `the newest ${length}` : `${length}`;
+    const count = matching > length ? `the worst ${length} of ${matching}` : all;
+    const position = length === 0 ? '' : `${this.#index + 1} of ${count}`;
     const filter = this.#filter === '' ? '/ filter' : `Esc clear "${this.#filter}"`;
-    return `q quit  Tab next list  ↑↓ select  Enter details  ${filter}   ${position}`;
+    // The position must fit into 80 columns.
+    const keys =
+      count !== `${length}` ? 'q quit  Tab next list' : 'q quit  Tab next list  ↑↓ select  Enter details';
+    return `${keys}  ${filter}   ${position}`;
   }
 }
 

@@ -21,6 +21,17 @@ export interface EventRequest extends EventStreamRequest {
  */
 export function parseEventRequest(request: ApiRequest): EventRequest {
   const lastId = request.header('last-event-id');
+  return {
+    after: parseAfter(request, lastId),
+    last: lastId === '' ? parseLast(request) : null,
+    logId: request.get('log'),
+    filter: parseEventFilter(request),
+    cursor: request.has('cursor') ? parseCursorName(request.get('cursor')) : undefined,
+    confirms: request.has('confirms'),
+  };
+}
+
+export function parseEventFilter(request: ApiRequest): EventFilter {
   const filter: EventFilter = {
     kinds: request.all('kind'),
     nodes: request.all('node'),
@@ -33,14 +44,7 @@ export function parseEventRequest(request: ApiRequest): EventRequest {
   };
   // Only to validate the filter: after a stream has started, its status cannot be changed.
   compileEventFilter(filter, () => undefined);
-  return {
-    after: parseAfter(request, lastId),
-    last: lastId === '' ? parseLast(request) : null,
-    logId: request.get('log'),
-    filter,
-    cursor: request.has('cursor') ? parseCursorName(request.get('cursor')) : undefined,
-    confirms: request.has('confirms'),
-  };
+  return filter;
 }
 
 function parseLast(request: ApiRequest): number | null {
@@ -61,7 +65,7 @@ export function parseCursorName(name: string): string {
   throw new ExpectedError('BAD_REQUEST', 'Invalid cursor: a name has 1 to 128 characters');
 }
 
-function parseOffset(text: string, name: string): number {
+export function parseOffset(text: string, name: string): number {
   const value = Number(text);
   if (/^\d{1,16}$/.test(text) && Number.isSafeInteger(value)) return value;
   const shown = JSON.stringify(text.slice(0, 40));

@@ -22,7 +22,20 @@ const snapshot = z.object({
   Checks: z.array(check),
 });
 export type ApiSnapshot = JsonOf<typeof snapshot>;
-export type SnapshotNode = ApiSnapshot['Nodes'][number];
+
+const foundEvents = z.object({
+  Events: z
+    .array(z.object({ Event: event, CheckName: text.describe("The name that the check has now, or ''.") }))
+    .describe('Newest first.'),
+  Before: count.describe(
+    'The `before` of the request for older events; 0 if there are none. With `filter` or `q`, one request examines at most 10,000 events.',
+  ),
+  Since: text.describe("Time back to which the log was searched; '' if that is its very first event."),
+  Gaps: z.array(z.object({ From: count, To: count, Reason: text })).describe('All gaps of the log.'),
+  Offset: count.describe('Of the last event of the log.'),
+  Log: text,
+});
+export type ApiFoundEvents = JsonOf<typeof foundEvents>;
 
 export const operations = {
   'GET /v1/events': {
@@ -39,6 +52,17 @@ export const operations = {
     summary: 'Events as they happen: JSON lines, server-sent events, or a WebSocket.',
     query: { ...position, cursor: 'Continue after the acknowledged offset of this cursor.', ...eventFilter },
     answer: 'application/x-ndjson',
+  },
+  'GET /v1/events/search': {
+    summary: 'The newest events that match, from the whole event log.',
+    query: {
+      ...eventFilter,
+      q: 'Words that must all be in the names, the kind or the output.',
+      before: 'Only events before this offset.',
+      after: 'Only events after this offset.',
+      limit: 'Maximum number: at most 1,000; default 100.',
+    },
+    answer: foundEvents,
   },
   'GET /v1/events/snapshot': {
     summary: 'The catalog at one offset of the event log.',

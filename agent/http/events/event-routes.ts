@@ -7,17 +7,42 @@ import { readHeaders, readOptions } from '../consul/blocking-query.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { pollEvents } from './event-long-poll.ts';
-import type { ApiSnapshot } from './event-routes-schemas.ts';
+import { pageEventsMax, pollEvents } from './event-long-poll.ts';
+import { parseEventFilter, parseOffset } from './event-request.ts';
+import type { ApiFoundEvents, ApiSnapshot } from './event-routes-schemas.ts';
 import { streamEvents } from './event-stream.ts';
+import { indexTimeoutMs } from './history.ts';
 
 const schemas = () => import('./event-routes-schemas.ts');
 
 export const eventRoutes = defineRoutes(schemas, {
   'GET /v1/events': { access: { filtered: ['node:read', 'service:read'] }, handler: pollEvents },
   'GET /v1/events/stream': { access: { filtered: ['node:read', 'service:read'] }, handler: streamEvents },
+  'GET /v1/events/search': { access: { filtered: ['node:read', 'service:read'] }, handler: search },
   'GET /v1/events/snapshot': { access: { filtered: ['node:read', 'service:read'] }, handler: snapshot },
 });
+
+const searchLimitDefault = 100;
+
+async function search(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiFoundEvents>> {
+  const offsetOf = (name: string) => parseOffset(request.get(name) || '0', name);
+  const params = {
+    filter: parseEventFilter(request),
+    text: request.get('q'),
+    after: offsetOf('after'),
+    before: offsetOf('before') || null,
+    limit: Math.min(pageEventsMax, request.count('limit', 1) ?? searchLimitDefault),
+  };
+  const found = await rpc.call('events.search', params, { timeoutMs: indexTimeoutMs });
+  return json({
+    Events: found.events.map(({ event, checkName }) => ({ Event: event, CheckName: checkName })),
+    Before: found.before,
+    Since: found.since,
+    Gaps: found.gaps.map(({ from, to, reason }) => ({ From: from, To: to, Reason: reason })),
+    Offset: found.offset,
+    Log: found.logId,
+  });
+}
 
 /** The catalog at one offset. A client that has missed events reads it and then follows the events after that offset. */
 async function snapshot(

@@ -21,8 +21,8 @@ export const historyRoutes = defineRoutes(schemas, {
 });
 
 const sinceDefaultMs = 24 * 3_600_000;
-/** A server builds its history index with the first request, which takes some seconds for a million events. */
-const timeoutMs = 60_000;
+/** After its start, a server needs some seconds to index a million events. */
+export const indexTimeoutMs = 60_000;
 
 /**
  * `node=NAME[&check=ID][&since=24h|RFC3339]`; without `check`, the history of the node itself. `Uptime` is the share of the known time in
@@ -34,7 +34,7 @@ async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promi
   if (node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node name');
   const check = request.get('check');
   const sinceMs = parseSince(request.get('since'), clock.wallMs());
-  const found = await rpc.call('events.history', { node, check, sinceMs }, { timeoutMs });
+  const found = await rpc.call('events.history', { node, check, sinceMs }, { timeoutMs: indexTimeoutMs });
   return json(historyJson(node, check, sinceMs, found), positionHeaders(found.logId, found.offset));
 }
 
@@ -51,7 +51,7 @@ export async function readAvailability(rpc: Rpc, name: string, sinceMs: number):
   const { status, spans, untilMs } = await rpc.call(
     'events.serviceHistory',
     { name, sinceMs },
-    { timeoutMs },
+    { timeoutMs: indexTimeoutMs },
   );
   const starts = spans.map(({ fromMs }) => isoTime(fromMs));
   return {

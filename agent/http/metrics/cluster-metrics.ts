@@ -1,10 +1,10 @@
 /** Metrics of the whole cluster. Only the leader has them, so that a sum over all agents is correct. */
 import { isExpected } from '../../../proto/errors.ts';
+import { isExpectedProblem } from '../../../proto/problem-summary.ts';
 import type { ReceiverStatus, Rpc } from '../../../proto/rpc.ts';
 import { checkStatuses } from '../../../proto/schema/constants.ts';
 import type { NodeState } from '../../../proto/schema/status.ts';
 import type { HttpContext } from '../context.ts';
-import { isExpectedProblem } from '../notify/problems.ts';
 import { countByState, counter, gauge, type Metric, sumByState } from './metric.ts';
 
 const nodeStates: readonly NodeState[] = ['alive', 'failed', 'left'];

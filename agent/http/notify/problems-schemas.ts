@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { count, text, texts } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
-const problem = z.object({
+export const problem = z.object({
   ID: text,
   Kind: z.enum(['check', 'node', 'service', 'server']),
   Severity: z.enum(['warning', 'critical']),

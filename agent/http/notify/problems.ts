@@ -1,5 +1,5 @@
 /** `/v1/problems`: the servers' list of what is wrong. */
-import { stoppingMs } from '../../../proto/schema/constants.ts';
+import { isExpectedProblem, notificationsJson } from '../../../proto/problem-summary.ts';
 import type { ListedProblem } from '../../../proto/schema/rpc/problems.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { json } from '../response.ts';
@@ -15,7 +15,12 @@ export const problemRoutes = defineRoutes(schemas, {
       const { problems, nodes, services } = await rpc.call('problems.list', {});
       const idsByKey = new Map(problems.map(({ key, id }) => [key, id]));
       return json({
-        Problems: problems.map((problem) => problemJson(problem, idsByKey)),
+        Problems: problems.map((problem) =>
+          problemJson(
+            problem,
+            problem.causes.flatMap((key) => idsByKey.get(key) ?? []),
+          ),
+        ),
         Nodes: { Alive: nodes.alive, Expected: nodes.expected },
         Services: services.map(({ name, healthy, expected }) => ({
           Name: name,
@@ -27,20 +32,8 @@ export const problemRoutes = defineRoutes(schemas, {
   },
 });
 
-/** Nobody needs to act on such a problem now. */
-export function isExpectedProblem({
-  isStarting,
-  withheld,
-  paused,
-  failingMs,
-  earlierMs,
-  notified,
-}: ListedProblem): boolean {
-  const isStopping = paused === 'deregistered' && failingMs - earlierMs < stoppingMs && notified.length === 0;
-  return isStarting || isStopping || withheld?.reason === 'silence' || withheld?.reason === 'maintenance';
-}
-
-function problemJson(problem: ListedProblem, idsByKey: ReadonlyMap<string, string>): ApiProblem {
+/** `causes` are ids. */
+export function problemJson(problem: ListedProblem, causes: readonly string[]): ApiProblem {
   return {
     ID: problem.id,
     Kind: problem.kind,
@@ -54,11 +47,9 @@ function problemJson(problem: ListedProblem, idsByKey: ReadonlyMap<string, strin
     Labels: problem.labels,
     Since: isoTime(problem.sinceMs),
     Output: problem.output,
-    Causes: problem.causes.flatMap((key) => idsByKey.get(key) ?? []),
+    Causes: causes,
     Paused: problem.paused,
     Expected: isExpectedProblem(problem),
-    Notified: problem.notified,
-    Withheld: problem.withheld && { Reason: problem.withheld.reason, Text: problem.withheld.text },
-    AcknowledgedBy: problem.acknowledgedBy,
+    ...notificationsJson(problem),
   };
 }

@@ -91,7 +91,7 @@ async function readPage(config: StatusPageConfig, context: RouteContext): Promis
 /** By the name of the service. Null without a leader: the catalog would show failed services as passing. */
 async function readServices({ groups }: StatusPageConfig, { rpc, clock }: RouteContext) {
   if ((await rpc.call('status', {}, { timeoutMs })).leaderName === '') return null;
-  const list = await rpc.call('problems.list', {}, { timeoutMs });
+  const list = await rpc.call('problems.list', { ofServices: true }, { timeoutMs });
   const found = new Map<string, Availability>();
   // One after the other, so that the server does other work in between.
   for (const { service } of groups.flatMap(({ services }) => services)) {

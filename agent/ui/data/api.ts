@@ -59,3 +59,31 @@ export async function request<T>(
   if (!response.ok) throw new ApiError(response.status, text);
   return (text === '' ? undefined : JSON.parse(text)) as T;
 }
+
+/** Browsers open six connections to an agent. One waits for events, and one must be free for the state of the cluster. */
+const readsMax = 4;
+let reads = 0;
+const waiting: Array<() => void> = [];
+
+/** As `request`, for reads that can wait. Many of them take long while there is no leader. */
+export async function requestInTurn<T>(path: string, signal: AbortSignal): Promise<T> {
+  if (reads < readsMax) reads += 1;
+  else await new Promise<void>((resolve) => waiting.push(resolve));
+  try {
+    return await request<T>(path, { signal });
+  } finally {
+    const next = waiting.shift();
+    if (next === undefined) reads -= 1;
+    else next();
+  }
+}
+
+export type Params = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+
+/** Leaves out empty values. */
+export function withParams(path: string, params: Params): string {
+  const pairs = Object.entries(params).flatMap(([name, values]) =>
+    [values ?? ''].flat().flatMap((value) => (value === '' ? [] : [[name, String(value)]])),
+  );
+  return `${path}?${new URLSearchParams(pairs)}`;
+}

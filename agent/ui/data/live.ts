@@ -1,153 +1,152 @@
 /**
- * Keeps the catalog current: loads it once, then follows the event log from the offset of that snapshot. So an open page costs little in a
- * cluster of thousands of nodes. An event with too little data, such as a new node, loads the snapshot again after a pause.
+ * Keeps the parts of a page current. Each part asks the servers for what it shows, again after events, and regularly. So the cost of an open
+ * page depends neither on the size of the cluster nor on the number of its changes.
  */
 import { computed, signal } from '@preact/signals';
-import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { connect } from '../../client/index.ts';
-import type { ApiSnapshot } from '../../http/events/event-routes-schemas.ts';
-import { deniesByDefault, needsToken, request, tokenHeaders } from './api.ts';
-import { Catalog } from './catalog.ts';
-import { problemList, problemsError, reloadProblems } from './problems.ts';
-import { root } from './root.ts';
-import { listServices } from './services.ts';
-import { status, trouble } from './status.ts';
+import { useEffect, useState } from 'preact/hooks';
+import type { ListedNode, ListPage } from '../../../proto/schema/lists.ts';
+import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
+import { deniesByDefault, needsToken, request, requestInTurn } from './api.ts';
+import { trouble } from './status.ts';
 
-/** Changes within this time are drawn together. */
-const drawEveryMs = 200;
-/** A large catalog is loaded again only after this multiple of the time that it takes. */
+/** After an event, further ones are ignored for this time. */
+const eventRestMs = 2_000;
+/** An answer is read again only after this multiple of the time that it took. */
 const restFactor = 10;
-const restMsMin = 500;
+/** Some changes write no event. */
+const everyMsDefault = 10_000;
+const everyMsHidden = 15_000;
 const retryMs = 3_000;
-/** A hidden tab asks for new events instead of keeping a connection: browsers allow six of them to one agent. */
-const hiddenEveryMs = 10_000;
-const recentMax = 500;
-/** The stream has this long to deliver an event that the server has. A proxy that buffers responses never delivers it. */
-const lagMsMax = 15_000;
+const tickMs = 100;
 
-/** Changes when the catalog has changed; the object stays the same. */
-const drawn = signal<{ readonly catalog: Catalog | null }>({ catalog: null });
-export const services = computed(() => {
-  const { catalog } = drawn.value;
-  return catalog === null ? [] : listServices(catalog, problemList.value);
-});
-/** The newest events, newest first. */
-export const recentEvents = signal<readonly HealthEvent[]>([]);
-const catalogError = signal('');
-/** Why the catalog or the problems cannot be loaded; '' if they can. */
-export const loadError = computed(() => catalogError.value || (hasData.value ? problemsError.value : ''));
+/** Rise with events, and with changes that this page has made. */
+let eventRounds = 0;
+let ownChanges = 0;
+
+/** By the key of each part that cannot be loaded. */
+const errors = signal<ReadonlyMap<unknown, string>>(new Map());
+/** Null before the first response. */
+const nodeCount = signal<number | null>(null);
+
+/** Unix milliseconds; NaN while it is unknown. */
+export const lastEventMs = signal(Number.NaN);
+/** Why a part of the page cannot be loaded; '' if all can. */
+export const loadError = computed(() =>
+  hasData.value ? ([...errors.value.values()][0] ?? '') : (errors.value.get(nodeCount) ?? ''),
+);
 /** The page may not show the current state. */
 export const isStale = computed(() => trouble.value !== null || loadError.value !== '');
 /** A cluster has at least one node, so an empty catalog means that the token may read nothing. */
-export const hasData = computed(() => (drawn.value.catalog?.nodes.size ?? 0) > 0);
+export const hasData = computed(() => (nodeCount.value ?? 0) > 0);
 export const isUnreadable = computed(
-  () => !hasData.value && (needsToken.value || (deniesByDefault.value && drawn.value.catalog !== null)),
+  () => !hasData.value && (needsToken.value || (deniesByDefault.value && nodeCount.value !== null)),
 );
 
-/** Subscribes the component to changes of the catalog. */
-export function useCatalog(): Catalog | null {
-  return drawn.value.catalog;
+/** Reads all parts now. */
+export function reload(): void {
+  ownChanges += 1;
 }
 
-let current: Catalog | null = null;
-let willDraw = false;
-let isOutdated = false;
-
-function drawSoon(): void {
-  if (willDraw) return;
-  willDraw = true;
-  setTimeout(() => {
-    willDraw = false;
-    drawn.value = { catalog: current };
-  }, drawEveryMs);
+export interface LiveOptions<T> {
+  /** Default: 10 s. */
+  readonly everyMs?: number;
+  /** Also reads while the tab is hidden. */
+  readonly always?: boolean;
+  /** Default: reads the path. `previous` is its last result for this path. */
+  read?(signal: AbortSignal, previous: T | undefined): Promise<T>;
 }
 
-interface Position {
-  readonly after: number;
-  readonly log: string;
-}
-
-async function load(): Promise<Position & { readonly restMs: number }> {
-  const startMs = performance.now();
-  const snapshot = await request<ApiSnapshot>('/v1/events/snapshot?stale', { timeoutMs: 60_000 });
-  current = new Catalog(snapshot);
-  isOutdated = false;
-  catalogError.value = '';
-  drawn.value = { catalog: current };
-  const restMs = Math.max(restMsMin, restFactor * (performance.now() - startMs));
-  return { after: snapshot.Offset, log: snapshot.Log, restMs };
-}
-
-function receive(event: HealthEvent): void {
-  const recent = recentEvents.peek();
-  if (event.Offset > (recent[0]?.Offset ?? 0)) recentEvents.value = [event, ...recent].slice(0, recentMax);
-  reloadProblems();
-  if (current?.apply(event) === false) isOutdated = true;
-  else drawSoon();
-}
-
-/** Follows the log until the catalog has to be loaded again. */
-async function followFrom({ after, log, restMs }: Position & { readonly restMs: number }): Promise<void> {
-  const restUntilMs = performance.now() + restMs;
-  const client = connect(location.origin + root, { headers: tokenHeaders(), retryMsMax: retryMs });
-  let position = after;
-  let awaited = { offset: after, sinceMs: 0 };
-  const mustReload = () => {
-    const nowMs = performance.now();
-    if (position >= awaited.offset) awaited = { offset: status.peek()?.LastOffset ?? 0, sinceMs: nowMs };
-    return (isOutdated || nowMs - awaited.sinceMs > lagMsMax) && nowMs >= restUntilMs;
-  };
-  while (!mustReload()) {
+/** Undefined before the first response. After an error the value stays, and the page says that it is stale. */
+export function useLive<T>(path: string, options: LiveOptions<T> = {}): T | undefined {
+  const [value, setValue] = useState<T>();
+  useEffect(() => {
     const stop = new AbortController();
-    const isHidden = document.hidden;
-    const check = setInterval(() => {
-      if (mustReload() || document.hidden !== isHidden) stop.abort();
-    }, restMsMin);
-    const options = { after: position, log, signal: stop.signal };
+    // A search changes the path with each key press.
+    const timer = setTimeout(() => void follow(path, options, stop.signal, setValue), value ? 2 * tickMs : 0);
+    return () => {
+      clearTimeout(timer);
+      stop.abort();
+      setError(stop.signal, '');
+    };
+  }, [path]);
+  return value;
+}
+
+async function follow<T>(
+  path: string,
+  { everyMs = everyMsDefault, always, read = (signal) => requestInTurn<T>(path, signal) }: LiveOptions<T>,
+  stop: AbortSignal,
+  onValue: (value: T) => void,
+): Promise<void> {
+  let value: T | undefined;
+  while (!stop.aborted) {
+    const [startMs, eventsSeen, changesSeen] = [performance.now(), eventRounds, ownChanges];
+    let error = '';
     try {
-      for await (const record of isHidden ? client.read(options) : client.events(options)) {
-        if ('Gap' in record) return;
-        position = record.Offset;
-        receive(record);
-      }
-    } finally {
-      clearInterval(check);
+      value = await read(stop, value);
+      if (!stop.aborted) onValue(value);
+    } catch (cause) {
+      error = messageOf(cause);
     }
-    if (isHidden) await untilShown(hiddenEveryMs);
+    if (!stop.aborted) setError(stop, error);
+    const endMs = performance.now();
+    const pauseMs = () => {
+      if (document.hidden) return always ? everyMsHidden : Number.POSITIVE_INFINITY;
+      if (ownChanges !== changesSeen) return 0;
+      if (error !== '') return retryMs;
+      return eventRounds === eventsSeen ? everyMs : Math.min(everyMs, restFactor * (endMs - startMs));
+    };
+    do await pause(tickMs);
+    while (!stop.aborted && performance.now() - endMs < pauseMs());
   }
 }
 
-function untilShown(timeoutMs: number): Promise<void> {
-  return new Promise((resolve) => {
-    const done = () => {
-      clearTimeout(timer);
-      document.removeEventListener('visibilitychange', done);
-      resolve();
-    };
-    const timer = setTimeout(done, timeoutMs);
-    document.addEventListener('visibilitychange', done);
-  });
+function setError(key: unknown, message: string): void {
+  if ((errors.peek().get(key) ?? '') === message) return;
+  const next = new Map(errors.peek());
+  if (message === '') next.delete(key);
+  else next.set(key, message);
+  errors.value = next;
 }
 
-async function loadRecent(): Promise<void> {
-  const events = await request<HealthEvent[]>(`/v1/events?last=${recentMax}`);
-  recentEvents.value = events.reverse();
+export function startLive(): void {
+  void waitForNodes().then(noticeEvents);
 }
 
-export async function startLive(): Promise<void> {
+async function waitForNodes(): Promise<void> {
   for (;;) {
     try {
-      const position = await load();
-      // A token that may read nothing is refused the events, and the page asks for another one already.
-      if (!isUnreadable.peek()) {
-        // The stream starts at the snapshot, so it skips the events since the previous stream.
-        await loadRecent();
-        await followFrom(position);
-        continue;
-      }
+      nodeCount.value = (await request<ListPage<ListedNode>>('/v1/lists/nodes?limit=0')).Total;
+      setError(nodeCount, '');
     } catch (error) {
-      catalogError.value = error instanceof Error ? error.message : String(error);
+      setError(nodeCount, messageOf(error));
     }
-    await new Promise((resolve) => setTimeout(resolve, retryMs));
+    if (hasData.peek()) return;
+    await pause(retryMs);
   }
+}
+
+/** Only learns that there are events. If that fails, the parts still read regularly, and report their own errors. */
+async function noticeEvents(): Promise<void> {
+  for (;;) {
+    try {
+      const { Events, Offset } = await request<ApiFoundEvents>('/v1/events/search?limit=1');
+      lastEventMs.value = Date.parse(Events[0]?.Event.Time ?? '');
+      eventRounds += 1;
+      await pause(eventRestMs);
+      const next = `/v1/events?after=${Offset}&limit=1&wait=10s`;
+      // A hidden tab keeps no connection: browsers allow six of them to one agent.
+      while (document.hidden || (await request<unknown[]>(next)).length === 0) await pause(tickMs);
+    } catch {
+      await pause(retryMs);
+    }
+  }
+}
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { request } from './api.ts';
+import { requestInTurn } from './api.ts';
 
 /**
  * Reads the path now, when `version` changes, and every `everyMs` while the tab is visible. Returns the value or the text of the error, and a
@@ -16,10 +16,10 @@ export function usePolled<T extends object>(
     const stop = new AbortController();
     let isReading = false;
     const read = async () => {
-      // Requests wait while there is no leader, and a browser has only six connections to the agent.
+      // Requests wait while there is no leader.
       if (isReading) return;
       isReading = true;
-      const found = await request<T>(path, { signal: stop.signal }).catch((error: Error) => error.message);
+      const found = await requestInTurn<T>(path, stop.signal).catch((error: Error) => error.message);
       isReading = false;
       if (!stop.signal.aborted) setValue(found);
     };

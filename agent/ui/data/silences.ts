@@ -2,16 +2,21 @@
 import { signal } from '@preact/signals';
 import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 import { request } from './api.ts';
-import { reloadProblems } from './problems.ts';
+import { reload } from './live.ts';
 
 const everyMs = 30_000;
 
 export const silences = signal<readonly ApiSilence[]>([]);
 
 /** Without the permission to read them, the list stays empty. */
-export async function loadSilences(): Promise<void> {
+async function loadSilences(): Promise<void> {
   silences.value = await request<ApiSilence[]>('/v1/silences').catch(() => silences.peek());
-  reloadProblems();
+}
+
+/** Call it after a change of the silences. */
+export function reloadSilences(): Promise<void> {
+  reload();
+  return loadSilences();
 }
 
 export function startSilences(): void {

@@ -1,43 +1,36 @@
 /** Events as sentences, newest first. */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { useCatalog } from '../data/live.ts';
-import { useMore } from '../parts/more.tsx';
+import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
 import { Output } from '../parts/output.tsx';
 import { At } from '../parts/since.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
 
-export function EventList({ events }: { events: readonly HealthEvent[] }) {
-  const { shown, more } = useMore(events);
+export function EventList({ events }: { events: ApiFoundEvents['Events'] }) {
   if (events.length === 0) return <p class="quiet">No events.</p>;
   return (
-    <>
-      <ol class="changes">
-        {shown.map((event) => (
-          <li key={event.Offset}>
-            <Status status={event.To || (event.Kind === 'node.evidence' ? 'failed' : '')} short />
-            <span>
-              <At ms={Date.parse(event.ObservedAt || event.Time)} /> <Sentence event={event} />
-            </span>
-            {event.Kind === 'check.changed' && toneOf(event.To) !== 'good' && (
-              <Output text={event.Output} lines={3} />
-            )}
-          </li>
-        ))}
-      </ol>
-      {more}
-    </>
+    <ol class="changes">
+      {events.map(({ Event: event, CheckName }) => (
+        <li key={event.Offset}>
+          <Status status={event.To || (event.Kind === 'node.evidence' ? 'failed' : '')} short />
+          <span>
+            <At ms={Date.parse(event.ObservedAt || event.Time)} />{' '}
+            <Sentence event={event} checkName={CheckName} />
+          </span>
+          {event.Kind === 'check.changed' && toneOf(event.To) !== 'good' && (
+            <Output text={event.Output} lines={3} />
+          )}
+        </li>
+      ))}
+    </ol>
   );
 }
 
-function Sentence({ event }: { event: HealthEvent }) {
-  const { Kind, Node, Service, Check, To, From, Output: output } = event;
+function Sentence({ event, checkName }: { event: HealthEvent; checkName: string }) {
+  const { Kind, Node, Service, ServiceName, Check, To, From, Output: output } = event;
   const node = <a href={nodeHref(Node)}>{Node}</a>;
-  // Events have ids; the names are in the catalog.
-  const host = useCatalog()?.nodes.get(Node);
-  const check = <a href={checkHref(Node, Check)}>{host?.checks.get(Check)?.name ?? Check}</a>;
-  const serviceName = host?.services.find(({ id }) => id === Service)?.name;
-  const service = serviceName === undefined ? Service : <a href={serviceHref(serviceName)}>{serviceName}</a>;
+  const check = <a href={checkHref(Node, Check)}>{checkName || Check}</a>;
+  const service = ServiceName === '' ? Service : <a href={serviceHref(ServiceName)}>{ServiceName}</a>;
   switch (Kind) {
     case 'check.changed':
       return (

@@ -6,30 +6,27 @@ import { tellFailure } from '../text/failure-story.ts';
 import { formatClock } from '../text/time.ts';
 import { useEvents } from './recorded-events.tsx';
 
-const kinds = new Set(['node.failed', 'node.evidence']);
+/** Evidence can arrive late, also for an earlier failure. */
+const evidenceMax = 10;
 
 export function FailureStorySection({ node, isFailed }: { node: string; isFailed: boolean }) {
-  const events = useEvents({
-    query: { node, filter: 'Kind == "node.failed" or Kind == "node.evidence"' },
-    matches: (event) => event.Node === node && kinds.has(event.Kind),
-  });
-  const failure = typeof events === 'string' ? undefined : events.find(({ Kind }) => Kind === 'node.failed');
-  if (failure === undefined || typeof events === 'string') return null;
+  const failure = useEvents({ node, kind: 'node.failed' }, 1)?.Events[0]?.Event;
+  if (failure === undefined) return null;
   return (
     <section class={isFailed ? 'story bad' : 'story'}>
       <h2>
         {isFailed ? 'Why it was declared failed' : 'Its last failure'},{' '}
         <At ms={Date.parse(failure.ObservedAt || failure.Time)} />
       </h2>
-      <Story failure={failure} events={events} />
+      <Story failure={failure} />
     </section>
   );
 }
 
-function Story({ failure, events }: { failure: HealthEvent; events: readonly HealthEvent[] }) {
-  const evidence = events.find(
-    ({ Kind, Ref }) => Kind === 'node.evidence' && Ref === failure.Offset,
-  )?.Evidence;
+function Story({ failure }: { failure: HealthEvent }) {
+  const added = useEvents({ node: failure.Node, kind: 'node.evidence' }, evidenceMax)?.Events;
+  const evidence = added?.find(({ Event }) => Event.Ref === failure.Offset)?.Event.Evidence;
+  if (added === undefined && failure.Evidence === null) return null;
   const story = tellFailure(failure.Evidence) ?? tellFailure(evidence);
   if (story === null)
     return <p>{evidenceReason(failure.Evidence) ?? 'The event log has no evidence for it.'}</p>;

@@ -1,45 +1,75 @@
-/** Events of one node, service or check: those of the event log, and new ones as they happen. */
-import { useEffect, useState } from 'preact/hooks';
-import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { request } from '../data/api.ts';
-import { recentEvents } from '../data/live.ts';
+/** Events from the whole event log, one page at a time. The newest page gets new events as they happen. */
+import { useState } from 'preact/hooks';
+import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
+import { type Params, requestInTurn, withParams } from '../data/api.ts';
+import { useLive } from '../data/live.ts';
+import { At } from '../parts/since.tsx';
 import { EventList } from './event-list.tsx';
 
-/** Number of newest events, of all nodes, that are searched. */
-const searchedMax = 20_000;
+const pageEvents = 50;
 
-interface Selection {
-  /** Parameters of `/v1/events`. */
-  readonly query: Readonly<Record<string, string>>;
-  /** The same for new events. */
-  readonly matches: (event: HealthEvent) => boolean;
+/** The newest `limit` events that match these parameters of `/v1/events/search`. */
+export function useEvents(params: Params, limit: number): ApiFoundEvents | undefined {
+  const pathOf = (after?: number) => withParams('/v1/events/search', { ...params, limit, after });
+  const read = async (signal: AbortSignal, known: ApiFoundEvents | undefined) => {
+    const found = await requestInTurn<ApiFoundEvents>(pathOf(known?.Offset), signal);
+    if (known === undefined || found.Before !== 0) return found;
+    if (found.Log !== known.Log) return requestInTurn<ApiFoundEvents>(pathOf(), signal);
+    // The agent may have connected to a server that is behind.
+    if (found.Offset <= known.Offset) return known;
+    const all = [...found.Events, ...known.Events];
+    const Before = all.length > limit ? all[limit - 1]!.Event.Offset : known.Before;
+    return { ...known, Events: all.slice(0, limit), Before, Offset: found.Offset };
+  };
+  return useLive(pathOf(), { read });
 }
 
-/** Newest first; a text while there are none. */
-export function useEvents({ query, matches }: Selection): readonly HealthEvent[] | string {
-  const [recorded, setRecorded] = useState<readonly HealthEvent[] | string>('Loading the events …');
-  const search = new URLSearchParams({ last: `${searchedMax}`, ...query }).toString();
-  useEffect(() => {
-    let isCurrent = true;
-    request<HealthEvent[]>(`/v1/events?${search}`).then(
-      (events) => isCurrent && setRecorded(events.reverse()),
-      (error: Error) => isCurrent && setRecorded(`The events cannot be loaded: ${error.message}`),
-    );
-    return () => {
-      isCurrent = false;
-    };
-  }, [search]);
-  if (typeof recorded === 'string') return recorded;
-  const newest = recorded[0]?.Offset ?? 0;
-  return [...recentEvents.value.filter((event) => event.Offset > newest && matches(event)), ...recorded];
+export function EventPages({ params }: { params: Params }) {
+  const selection = JSON.stringify(params);
+  /** `starts` has the `before` of each older page that was opened. */
+  const [opened, open] = useState({ selection, starts: [] as readonly number[] });
+  const starts = opened.selection === selection ? opened.starts : [];
+  const found = useEvents({ ...params, before: starts.at(-1) }, pageEvents);
+  if (found === undefined) return <p class="quiet">Loading the events …</p>;
+  const { Events, Before, Since } = found;
+  const hasOlder = Before !== 0 && Before < (starts.at(-1) ?? Number.POSITIVE_INFINITY);
+  return (
+    <>
+      <EventList events={Events} />
+      <p class="more">
+        {(Before !== 0 || starts.length > 0) && (
+          <>
+            <button
+              type="button"
+              disabled={starts.length === 0}
+              onClick={() => open({ selection, starts: starts.slice(0, -1) })}
+            >
+              Newer
+            </button>{' '}
+            <button
+              type="button"
+              disabled={!hasOlder}
+              onClick={() => open({ selection, starts: [...starts, Before] })}
+            >
+              Older
+            </button>{' '}
+          </>
+        )}
+        {Since !== '' && Events.length < pageEvents && (
+          <>
+            {Before === 0 ? 'The event log begins at' : 'Searched back to'} <At ms={Date.parse(Since)} />.
+          </>
+        )}
+      </p>
+    </>
+  );
 }
 
-export function RecordedEvents(selection: Selection) {
-  const events = useEvents(selection);
+export function RecordedEvents({ params }: { params: Params }) {
   return (
     <section>
       <h2>Events</h2>
-      {typeof events === 'string' ? <p class="quiet">{events}</p> : <EventList events={events} />}
+      <EventPages params={params} />
     </section>
   );
 }

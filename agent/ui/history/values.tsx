@@ -2,20 +2,20 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import type { ApiValue, CheckValues } from '../../http/ui/check-values-schemas.ts';
-import { type Check, hasRuns } from '../data/catalog.ts';
+import { hasRuns } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
 import { drawChart, formatValue, height, width } from '../text/chart.ts';
 import { formatTime } from '../text/time.ts';
 
 const everyMs = 30_000;
-const choicesMax = 100;
 
 /** Shows the values of one check at a time: each check is a request to its agent. */
-export function Values({ checks }: { checks: readonly Check[] }) {
+export function Values({ checks }: { checks: readonly ListedCheck[] }) {
   const [chosen, setChosen] = useState('');
-  const measuring = checks.filter(hasRuns).slice(0, choicesMax);
-  const keyOf = ({ node, id }: Check) => `${node} ${id}`;
+  const measuring = checks.filter(hasRuns);
+  const keyOf = ({ Node, ID }: ListedCheck) => `${Node} ${ID}`;
   const check = measuring.find((one) => keyOf(one) === chosen) ?? measuring[0] ?? checks[0];
   if (check === undefined) return null;
   const choice = measuring.length > 0 && checks.length > 1 && (
@@ -26,7 +26,7 @@ export function Values({ checks }: { checks: readonly Check[] }) {
     >
       {measuring.map((one) => (
         <option key={keyOf(one)} value={keyOf(one)}>
-          {one.name} on {one.node}
+          {one.Name} on {one.Node}
         </option>
       ))}
     </select>
@@ -34,7 +34,13 @@ export function Values({ checks }: { checks: readonly Check[] }) {
   return <Charts check={check} choice={choice} />;
 }
 
-function Charts({ check: { node, id }, choice }: { check: Check; choice: ComponentChildren }) {
+function Charts({
+  check: { Node: node, ID: id },
+  choice,
+}: {
+  check: ListedCheck;
+  choice: ComponentChildren;
+}) {
   const [isLong, setLong] = useState(false);
   const path = `/v1/health/values/${encodeURIComponent(node)}?${new URLSearchParams({ check: id })}`;
   const [found] = usePolled<CheckValues>(path, everyMs);

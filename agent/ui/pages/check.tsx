@@ -1,72 +1,80 @@
 import { useEffect, useState } from 'preact/hooks';
+import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import type { ApiCheck } from '../../http/consul/row-schemas.ts';
 import { request } from '../data/api.ts';
-import { type Check, hasRuns, maintenanceReason } from '../data/catalog.ts';
-import { useCatalog } from '../data/live.ts';
-import { problems } from '../data/problems.ts';
+import { hasRuns, useList, useProblems } from '../data/lists.ts';
 import { CheckHistory } from '../history/history.tsx';
 import { Values } from '../history/values.tsx';
 import { Acknowledge } from '../parts/acknowledge.tsx';
 import { Actions } from '../parts/actions.tsx';
 import { Output } from '../parts/output.tsx';
-import { ProblemList } from '../parts/problem-list.tsx';
+import { ProblemEntries } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { At, Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { nodeHref, serviceHref } from '../route.ts';
 
 const outputEveryMs = 10_000;
+/** More than a check keeps. */
+const outputMax = 1_000_000;
 
-export function CheckPage({ node: nodeName, id }: { node: string; id: string }) {
-  const node = useCatalog()?.nodes.get(nodeName);
-  const check = node?.checks.get(id);
-  const own = problems.value.filter(({ Node, CheckID }) => Node === nodeName && CheckID === id);
-  const reason = node && check && maintenanceReason(node, check.serviceId);
+export function CheckPage({ node, id }: { node: string; id: string }) {
+  const selection = { node, check: id };
+  const found = useList('checks', { ...selection, recorded: true, output: outputMax });
+  const problems = useProblems(selection);
+  if (found === undefined) return <h1 tabIndex={-1}>Loading …</h1>;
+  const [check] = found.Rows;
+  const isFailed = check?.NodeState === 'failed';
   return (
     <>
-      <h1 tabIndex={-1}>{check?.name ?? id}</h1>
+      <h1 tabIndex={-1}>{check?.Name ?? id}</h1>
       <p class="lead">
         {check === undefined ? (
           'There is no such check now. '
         ) : (
           <>
-            <Status status={node?.state === 'failed' ? 'failed' : check.status} />{' '}
-            <Since ms={node?.state === 'failed' ? node.sinceMs : check.sinceMs} />{' '}
+            <Status status={isFailed ? 'failed' : check.Status} />{' '}
+            <Since ms={Date.parse(isFailed ? check.NodeSince : check.Since)} />{' '}
           </>
         )}
         <span class="quiet">
-          {check !== undefined && check.service !== '' && (
+          {check !== undefined && check.ServiceName !== '' && (
             <>
-              <a href={serviceHref(check.service)}>{check.service}</a> on{' '}
+              <a href={serviceHref(check.ServiceName)}>{check.ServiceName}</a> on{' '}
             </>
           )}
-          <a href={nodeHref(nodeName)}>{nodeName}</a>
+          <a href={nodeHref(node)}>{node}</a>
         </span>
       </p>
-      {node?.state === 'failed' && (
+      {isFailed && (
         <p class="banner bad">
-          <a href={nodeHref(nodeName)}>{nodeName}</a> does not respond: this check has no new results.
+          <a href={nodeHref(node)}>{node}</a> does not respond: this check has no new results.
         </p>
       )}
-      {reason !== undefined && <p class="banner">In maintenance: {reason}</p>}
-      {own.length > 0 &&
-        (check === undefined ? <ProblemList problems={own} /> : <Acknowledge problems={own} />)}
-      {check !== undefined && <SilenceNote node={node!} check={check} />}
-      {check !== undefined && (
-        <Actions node={nodeName} check={id} canRun={hasRuns(check) && node?.state === 'alive'} />
+      {check === undefined ? (
+        <ProblemEntries page={problems} selection={selection} />
+      ) : (
+        <>
+          {check.Maintenance !== null && <p class="banner">In maintenance: {check.Maintenance}</p>}
+          {problems?.Rows.map(({ Problem }) => (
+            <Acknowledge key={Problem.ID} problem={Problem} />
+          ))}
+          <SilenceNote node={node} check={check} />
+          <Actions node={node} check={id} canRun={hasRuns(check) && check.NodeState === 'alive'} />
+          <NewestOutput check={check} />
+          {check.Notes !== '' && <p>{check.Notes}</p>}
+          <Values checks={[check]} />
+        </>
       )}
-      {check !== undefined && <NewestOutput check={check} />}
-      {check !== undefined && check.notes !== '' && <p>{check.notes}</p>}
-      {check !== undefined && <Values checks={[check]} />}
-      <CheckHistory node={nodeName} check={id} version={`${node?.sinceMs} ${check?.sinceMs}`} />
+      <CheckHistory node={node} check={id} version={`${check?.NodeSince} ${check?.Since}`} />
     </>
   );
 }
 
 /** The catalog has the output of the last change; the newest one comes from the agent that runs the check. */
-function NewestOutput({ check }: { check: Check }) {
+function NewestOutput({ check }: { check: ListedCheck }) {
   const [newest, setNewest] = useState<ApiCheck>();
-  const { node, id, sinceMs } = check;
+  const { Node: node, ID: id, Since: since } = check;
   // After a change there is a new output
   useEffect(() => {
     let isCurrent = true;
@@ -84,8 +92,8 @@ function NewestOutput({ check }: { check: Check }) {
       isCurrent = false;
       clearInterval(timer);
     };
-  }, [node, id, sinceMs]);
-  const { OutputLive = false, OutputTime = '', Output: output = check.output } = newest ?? {};
+  }, [node, id, since]);
+  const { OutputLive = false, OutputTime = '', Output: output = check.Output } = newest ?? {};
   return (
     <section>
       <h2>

@@ -1,65 +1,72 @@
-import { checksOf, maintenanceReason } from '../data/catalog.ts';
-import { useCatalog } from '../data/live.ts';
-import { missingNodes, problems } from '../data/problems.ts';
-import { pairs } from '../data/rows.ts';
-import { nodeStatus } from '../data/statuses.ts';
+import type { ListedNode } from '../../../proto/schema/lists.ts';
+import { useList } from '../data/lists.ts';
 import { FailureStorySection } from '../history/failure.tsx';
 import { NodeHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
 import { Actions } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
+import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { serviceHref } from '../route.ts';
 
+const checksPerPage = 20;
+
 export function NodePage({ name }: { name: string }) {
-  const node = useCatalog()?.nodes.get(name);
-  const reason = node && maintenanceReason(node, '');
-  const checks = node === undefined ? [] : checksOf(node);
+  const found = useList('nodes', { node: name });
+  const pager = usePager(checksPerPage);
+  const checks = useList('checks', { node: name, ...pager.page });
+  if (found === undefined) return <h1 tabIndex={-1}>{name}</h1>;
+  const [node] = found.Rows;
   return (
     <>
       <h1 tabIndex={-1}>{name}</h1>
-      {node === undefined ? (
-        <p>There is no node with this name now.</p>
-      ) : (
-        <>
-          <p class="lead">
-            <Status status={nodeStatus(node, missingNodes.value)} />{' '}
-            {node.state !== 'alive' && <Since ms={node.sinceMs} />}
-            <span class="quiet">
-              {node.address}
-              {pairs(node.meta).map((pair) => ` · ${pair}`)}
-            </span>
-          </p>
-          {reason !== undefined && <p class="banner">In maintenance: {reason}</p>}
-          <SilenceNote node={node} check={undefined} />
-          <Actions node={name} isMaintained={node.state === 'alive' ? reason !== undefined : undefined} />
-        </>
-      )}
-      <ProblemList problems={problems.value.filter(({ Node }) => Node === name)} />
-      <FailureStorySection node={name} isFailed={node?.state === 'failed'} />
-      {node !== undefined && node.services.length > 0 && (
+      {node === undefined ? <p>There is no node with this name now.</p> : <Summary node={node} />}
+      <ProblemList selection={{ node: name }} />
+      <FailureStorySection node={name} isFailed={node?.State === 'failed'} />
+      {node !== undefined && node.ServiceCount > 0 && (
         <p>
           Services:{' '}
-          {node.services.map(({ id, name: service }) => (
-            <a key={id} class="tag" href={serviceHref(service)}>
+          {node.Services.map((service) => (
+            <a key={service} class="tag" href={serviceHref(service)}>
               {service}
             </a>
           ))}
+          {node.ServiceCount > node.Services.length &&
+            ` and ${node.ServiceCount - node.Services.length} more`}
         </p>
       )}
-      {node !== undefined && checks.length > 0 && (
+      {checks !== undefined && checks.Matching > 0 && (
         <section>
           <h2>Checks</h2>
-          <CheckList node={node} checks={checks} />
+          {checks.Rows.length > 0 && <CheckList checks={checks.Rows} />}
+          {pager.buttons(checks.Matching)}
         </section>
       )}
-      {node?.state === 'alive' && <Values checks={checks} />}
-      <NodeHistory node={name} version={`${node?.state} ${node?.sinceMs}`} />
-      <RecordedEvents query={{ node: name }} matches={({ Node }) => Node === name} />
+      {node?.State === 'alive' && <Values checks={checks?.Rows ?? []} />}
+      <NodeHistory node={name} version={`${node?.State} ${node?.Since}`} />
+      <RecordedEvents params={{ node: name }} />
+    </>
+  );
+}
+
+function Summary({ node }: { node: ListedNode }) {
+  const { Name, State, Address, Meta, Maintenance } = node;
+  return (
+    <>
+      <p class="lead">
+        <Status status={node.Status} /> {State !== 'alive' && <Since ms={Date.parse(node.Since)} />}
+        <span class="quiet">
+          {Address}
+          {Object.entries(Meta).map(([key, value]) => value && ` · ${key}=${value}`)}
+        </span>
+      </p>
+      {Maintenance !== null && <p class="banner">In maintenance: {Maintenance}</p>}
+      <SilenceNote node={Name} check={undefined} />
+      <Actions node={Name} isMaintained={State === 'alive' ? Maintenance !== null : undefined} />
     </>
   );
 }

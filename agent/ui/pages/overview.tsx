@@ -1,11 +1,14 @@
 /** What is wrong now, the worst first; then the services and the newest events. */
 
-import { checksOf } from '../data/catalog.ts';
-import { isStale, recentEvents, services, useCatalog } from '../data/live.ts';
-import { openProblems, problemList, problems } from '../data/problems.ts';
+import { useState } from 'preact/hooks';
+import { eventKinds } from '../../../proto/schema/constants.ts';
+import { problemCounts, useAllProblems, useList } from '../data/lists.ts';
+import { isStale } from '../data/live.ts';
 import { EventList } from '../history/event-list.tsx';
+import { useEvents } from '../history/recorded-events.tsx';
 import { LastFailures } from '../parts/last-failures.tsx';
-import { ProblemList } from '../parts/problem-list.tsx';
+import { usePager } from '../parts/pager.tsx';
+import { ProblemEntries, ProblemList, problemsPerPage } from '../parts/problem-list.tsx';
 import { ServiceCards } from '../parts/service-cards.tsx';
 import { toneOf } from '../parts/status.tsx';
 import { href } from '../route.ts';
@@ -14,53 +17,63 @@ import { BrokenReceivers } from './notifications.tsx';
 
 /** Of no interest during an outage. */
 const registrations = /^(check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
+const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
 
 export function Overview() {
-  const catalog = useCatalog()!;
-  const list = problemList.value;
-  const expected = problems.value.filter(({ Expected }) => Expected);
-  const checks = [...catalog.nodes.values()].flatMap(checksOf).length;
+  const pager = usePager(problemsPerPage);
+  const problems = useAllProblems({ expected: false, grouped: true, ...pager.page });
+  const checks = useList('checks', { limit: 0 })?.Total;
+  const services = useList('services', { limit: 24 });
+  const events = useEvents({ kind: shownKinds }, 8);
+  const [showsExpected, showExpected] = useState(false);
+  const counts = problemCounts.value;
   const { text, tone } = headline();
   return (
     <>
       <h1 tabIndex={-1} class={tone}>
         {text}
       </h1>
-      {list !== null && (
+      {counts !== null && (
         <p class="quiet">
-          {nodesText(list)}, {checks.toLocaleString()} {checks === 1 ? 'check' : 'checks'}
+          {nodesText(counts)}
+          {checks !== undefined && `, ${checks.toLocaleString()} ${checks === 1 ? 'check' : 'checks'}`}
         </p>
       )}
       <BrokenReceivers />
-      {list === null && isStale.value && <LastFailures />}
-      <ProblemList problems={openProblems.value} />
-      {expected.length > 0 && (
-        <details class="expected">
-          <summary>{expectedText(list!)}</summary>
-          <ProblemList problems={expected} />
+      {problems === undefined && isStale.value && <LastFailures />}
+      <ProblemEntries page={problems} selection={{ expected: false }} />
+      {pager.buttons(problems?.Matching)}
+      {counts !== null && counts.Expected > 0 && (
+        <details class="expected" onToggle={(event) => showExpected(event.currentTarget.open)}>
+          <summary>{expectedText(counts)}</summary>
+          {showsExpected && <ProblemList selection={{ expected: true }} />}
         </details>
       )}
-      <section>
-        <div class="title">
-          <h2>Services</h2>
-          <a href={href('services')}>All {services.value.length}</a>
-        </div>
-        <ServiceCards services={services.value} max={24} />
-      </section>
-      <section>
-        <div class="title">
-          <h2>Latest events</h2>
-          <a href={href('events')}>All events</a>
-        </div>
-        <EventList events={recentEvents.value.filter(({ Kind }) => !registrations.test(Kind)).slice(0, 8)} />
-      </section>
+      {services !== undefined && (
+        <section>
+          <div class="title">
+            <h2>Services</h2>
+            <a href={href('services')}>All {services.Total.toLocaleString()}</a>
+          </div>
+          <ServiceCards services={services.Rows} />
+        </section>
+      )}
+      {events !== undefined && (
+        <section>
+          <div class="title">
+            <h2>Latest events</h2>
+            <a href={href('events')}>All events</a>
+          </div>
+          <EventList events={events.Events} />
+        </section>
+      )}
     </>
   );
 }
 
 function headline(): { text: string; tone: string } {
-  const [worst] = openProblems.value;
-  if (worst === undefined && isStale.value) return { text: 'The current state is unknown', tone: 'quiet' };
-  if (problemList.value === null) return { text: 'Loading …', tone: 'quiet' };
-  return { text: headlineOf(problemList.value), tone: toneOf(worst?.Severity ?? 'passing') };
+  const counts = problemCounts.value;
+  if (!counts?.Open && isStale.value) return { text: 'The current state is unknown', tone: 'quiet' };
+  if (counts === null) return { text: 'Loading …', tone: 'quiet' };
+  return { text: headlineOf(counts), tone: toneOf(counts.Severity || 'passing') };
 }

@@ -1,36 +1,75 @@
 /** Who was notified of problems, and the button that acknowledges them. */
 import { useState } from 'preact/hooks';
+import { notifiedText } from '../../../proto/problem-summary.ts';
+import type { ProblemGroup } from '../../../proto/schema/lists.ts';
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
-import { isReadOnly, request } from '../data/api.ts';
-import { groupBy } from '../data/group-by.ts';
-import { reloadProblems } from '../data/problems.ts';
-import { notifiedText } from '../text/problems.ts';
+import type { ApiProblemPage } from '../../http/ui/lists-schemas.ts';
+import { isReadOnly, type Params, request } from '../data/api.ts';
+import { problemsPath } from '../data/lists.ts';
+import { reload } from '../data/live.ts';
 import { NameField, rememberName } from './actions.tsx';
 
-const textsMax = 3;
+export function Acknowledge({ problem }: { problem: ApiProblem }) {
+  // Warnings about the servers are neither repeated nor escalated.
+  const count = problem.Kind !== 'server' && problem.AcknowledgedBy === '' ? 1 : 0;
+  return <Form texts={[notifiedText(problem)]} count={count} waiting={async () => [problem]} />;
+}
 
-export function Acknowledge({ problems }: { problems: readonly ApiProblem[] }) {
+/** `members` has the parameters that list the problems of the group. */
+export function AcknowledgeGroup({
+  newest,
+  group,
+  members,
+}: {
+  newest: ApiProblem;
+  group: ProblemGroup;
+  members: Params;
+}) {
+  const texts = group.Notifications.map(({ Text, Count }) =>
+    Count === group.Count ? Text : `${Text} (${Count} of ${group.Count})`,
+  );
+  const waiting = async () => {
+    const problems: ApiProblem[] = [];
+    for (let count = 1; problems.length < count; ) {
+      const page = await request<ApiProblemPage>(
+        problemsPath({ ...members, offset: problems.length, limit: 1_000 }),
+      );
+      problems.push(...page.Rows.map(({ Problem }) => Problem));
+      count = page.Matching;
+    }
+    // Failures that the page has not shown must still be notified.
+    const shown = problems.filter(({ Since }) => Since >= group.Since && Since <= newest.Since);
+    return shown.filter(({ AcknowledgedBy }) => AcknowledgedBy === '');
+  };
+  return <Form texts={texts} count={group.Unacknowledged} waiting={waiting} />;
+}
+
+interface FormProps {
+  readonly texts: readonly string[];
+  /** Of the problems that are not acknowledged, which `waiting` reads. */
+  readonly count: number;
+  waiting(): Promise<readonly ApiProblem[]>;
+}
+
+function Form({ texts, count, waiting }: FormProps) {
   const [isOpen, setOpen] = useState(false);
   const [outcome, setOutcome] = useState('');
-  // Warnings about the servers are neither repeated nor escalated.
-  const waiting = problems.filter(({ Kind, AcknowledgedBy }) => Kind !== 'server' && AcknowledgedBy === '');
-  const texts = [...groupBy(problems, notifiedText)];
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const by = rememberName(new FormData(event.currentTarget as HTMLFormElement));
     setOpen(false);
     setOutcome('One moment …');
-    setOutcome(await acknowledgeAll(waiting, by));
-    reloadProblems();
+    setOutcome(await waiting().then((problems) => acknowledgeAll(problems, by), failureText));
+    reload();
   };
   return (
     <div class="actions notified">
       <div class="where">
-        {texts.slice(0, textsMax).map(([text, { length }]) => (
-          <div key={text}>{texts.length === 1 ? text : `${text} (${length} of ${problems.length})`}</div>
+        {texts.map((text) => (
+          <div key={text}>{text}</div>
         ))}
       </div>
-      {waiting.length > 0 && !isReadOnly.value && (
+      {count > 0 && !isReadOnly.value && (
         <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
           Acknowledge …
         </button>
@@ -38,9 +77,7 @@ export function Acknowledge({ problems }: { problems: readonly ApiProblem[] }) {
       {isOpen && (
         <form onSubmit={submit}>
           <NameField />
-          <button type="submit">
-            {waiting.length > 1 ? `Acknowledge all ${waiting.length}` : 'Acknowledge'}
-          </button>
+          <button type="submit">{count > 1 ? `Acknowledge all ${count}` : 'Acknowledge'}</button>
         </form>
       )}
       <output class="outcome">{outcome}</output>
@@ -54,8 +91,12 @@ async function acknowledgeAll(problems: readonly ApiProblem[], By: string): Prom
   for (const { ID, Kind, Node, CheckID } of problems) {
     const body = Kind === 'service' ? { Incident: ID, By } : { Node, Check: CheckID, By };
     await request('/v1/notify/ack', { method: 'PUT', body }).catch((error: Error) => {
-      outcome = `That failed: ${error.message}`;
+      outcome = failureText(error);
     });
   }
   return outcome;
+}
+
+function failureText({ message }: Error): string {
+  return `That failed: ${message}`;
 }

@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks';
 import type { AddedSilence } from '../../http/notify/silences-schemas.ts';
 import type { RemoteRun } from '../../http/ui/remote-work-schemas.ts';
 import { isReadOnly, request } from '../data/api.ts';
-import { loadSilences } from '../data/silences.ts';
+import { reloadSilences } from '../data/silences.ts';
 import { formatTime } from '../text/time.ts';
 
 const userKey = 'rollcall-user';
@@ -52,7 +52,7 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
       const match = { Node: node, Service: target.service ?? '', Check: check };
       const body = { ...match, For: fields.length, Reason: fields.reason, By: fields.by };
       const stored = await request<AddedSilence>('/v1/silences', { method: 'PUT', body });
-      await loadSilences();
+      await reloadSilences();
       return `Silenced until ${formatTime(Date.parse(stored.ActiveUntil), Date.now())}.`;
     });
   const toggle = (name: 'silence' | 'maintenance') => setForm(form === name ? null : name);

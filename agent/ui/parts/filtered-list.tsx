@@ -1,66 +1,96 @@
 /** A list with search, filters and groups. The worst rows are first. */
 import { useState } from 'preact/hooks';
-import { distinct, groupRows, type Row } from '../data/rows.ts';
-import { worstFirst } from '../data/statuses.ts';
+import type { ListPage } from '../../../proto/schema/lists.ts';
+import { type Params, withParams } from '../data/api.ts';
+import { type Rows, useList } from '../data/lists.ts';
+import { usePolled } from '../data/polled.ts';
 import { query } from '../route.ts';
-import { useMore } from './more.tsx';
-import { Choice, matchesSearch, SearchBar } from './search.tsx';
-import { Status, toneOf } from './status.tsx';
+import { usePager } from './pager.tsx';
+import { Choice, SearchBar, searchParams } from './search.tsx';
+import { Status } from './status.tsx';
 import { Table, type TableProps } from './table.tsx';
 
-export function FilteredList<Item extends Row>({
-  title,
-  rows,
-  keyOf,
-  columns,
-}: TableProps<Item> & { title: string }) {
-  const found = worstFirst(rows.filter(matchesFilters));
-  const tags = distinct(rows.flatMap((row) => row.tags));
-  const labels = distinct(rows.flatMap((row) => row.labels));
-  const keys = [
-    ...(tags.length > 0 ? ['tag'] : []),
-    ...distinct(labels.map((label) => label.split('=')[0]!)),
-  ];
-  const by = query('group');
-  const { shown: groups, more } = useMore(by === '' ? [] : groupRows(found, by));
-  const table = { keyOf, columns: { Status: ({ status }: Item) => <Status status={status} />, ...columns } };
+const pageRows = 100;
+const choicesEveryMs = 60_000;
+
+interface Props<Name extends keyof Rows> extends Omit<TableProps<Rows[Name]>, 'rows'> {
+  readonly list: Name;
+}
+
+export function FilteredList<Name extends keyof Rows>({ title, ...props }: Props<Name> & { title: string }) {
+  const params = {
+    ...searchParams(),
+    tag: query('tag'),
+    label: query('label'),
+    group: query('group'),
+    output: 0,
+  };
+  const pager = usePager(pageRows, JSON.stringify(params));
+  const found = useList(props.list, { ...params, ...pager.page });
+  const choicesPath = withParams(`/v1/lists/${props.list}`, { limit: 0, choices: true });
+  const [choices] = usePolled<ListPage<never>>(choicesPath, choicesEveryMs);
+  const { Tags, Labels, LabelKeys } = (typeof choices === 'object' && choices.Choices) || {};
+  const keys = [...(Tags?.Count ? ['tag'] : []), ...(LabelKeys?.Values ?? [])];
   return (
     <>
       <h1 tabIndex={-1}>{title}</h1>
-      <SearchBar what={title.toLowerCase()} statuses={distinct(rows.map(({ status }) => status))}>
-        <Choice name="tag" label="Tag" none="Any tag" options={tags} />
-        <Choice name="label" label="Label" none="Any label" options={labels} />
-        <Choice name="group" label="Group by" none="No groups" prefix="Group by " options={keys} />
+      <SearchBar what={title.toLowerCase()} statuses={found?.Statuses.map((each) => each.Status) ?? []}>
+        <Choice name="tag" label="Tag" none="Any tag" options={Tags?.Values ?? []} count={Tags?.Count} />
+        <Choice
+          name="label"
+          label="Label"
+          none="Any label"
+          options={Labels?.Values ?? []}
+          count={Labels?.Count}
+        />
+        <Choice
+          name="group"
+          label="Group by"
+          none="No groups"
+          prefix="Group by "
+          options={keys}
+          count={LabelKeys?.Count}
+        />
       </SearchBar>
       <p class="quiet" role="status">
-        {found.length.toLocaleString()} of {rows.length.toLocaleString()}
+        {found === undefined
+          ? 'Loading …'
+          : `${found.Matching.toLocaleString()} of ${found.Total.toLocaleString()}`}
       </p>
-      {by === '' && found.length > 0 && <Table rows={found} {...table} />}
-      {groups.map(([name, members]) => (
-        <Group key={name} name={name} rows={members} {...table} />
+      {found !== undefined && found.Rows.length > 0 && <Table rows={found.Rows} {...props} />}
+      {found?.Groups.map((group) => (
+        <Group key={group.Name} group={group} params={{ ...params, 'in-group': group.Name }} {...props} />
       ))}
-      {more}
+      {pager.buttons(params.group === '' ? found?.Matching : found?.GroupCount)}
     </>
   );
 }
 
-function matchesFilters({ texts, tags, labels, status }: Row): boolean {
-  const has = (name: string, values: readonly string[]) => query(name) === '' || values.includes(query(name));
-  return has('tag', tags) && has('label', labels) && matchesSearch([...texts, ...tags, ...labels], status);
-}
-
-function Group<Item extends Row>({ name, ...table }: TableProps<Item> & { name: string }) {
+function Group<Name extends keyof Rows>({
+  group,
+  ...props
+}: Props<Name> & { group: ListPage<never>['Groups'][number]; params: Params }) {
   const [isOpen, setOpen] = useState(false);
-  const { rows } = table;
   return (
     <details class="group" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
-        <Status status={rows[0]!.status} short /> <b>{name}</b>{' '}
+        <Status status={group.Status} short /> <b>{group.Name}</b>{' '}
         <span class="quiet">
-          {rows.filter(({ status }) => toneOf(status) === 'good').length} of {rows.length} passing
+          {group.Passing.toLocaleString()} of {group.Count.toLocaleString()} passing
         </span>
       </summary>
-      {isOpen && <Table {...table} />}
+      {isOpen && <GroupRows {...props} />}
     </details>
+  );
+}
+
+function GroupRows<Name extends keyof Rows>({ params, ...props }: Props<Name> & { params: Params }) {
+  const pager = usePager(pageRows, JSON.stringify(params));
+  const found = useList(props.list, { ...params, ...pager.page });
+  return (
+    <>
+      {found !== undefined && <Table rows={found.Rows} {...props} />}
+      {pager.buttons(found?.Matching)}
+    </>
   );
 }

@@ -1,5 +1,5 @@
 /** How old the data is, and what is wrong with the agent or the servers. */
-import { isStale, loadError, recentEvents } from '../data/live.ts';
+import { isStale, lastEventMs, loadError } from '../data/live.ts';
 import { heardMs, isLost, nowMs, otherPages, recordedMs, status, trouble } from '../data/status.ts';
 import { href } from '../route.ts';
 import { formatAge, formatClock, formatTime } from '../text/time.ts';
@@ -37,7 +37,7 @@ export function TroubleBanner() {
 
 function DataAge() {
   // A page that was opened without a leader knows only the time of the last event.
-  const ms = recordedMs.value || Date.parse(recentEvents.value[0]?.Time ?? '');
+  const ms = recordedMs.value || lastEventMs.value;
   if (Number.isNaN(ms)) return null;
   return (
     <p>

@@ -23,6 +23,7 @@ export function Gossip() {
   const gossip = typeof found === 'object' ? found : undefined;
   if (gossip === undefined || gossip.Members.length === 0) return null;
   const counts = Object.entries(gossip.Counts).map(([state, count]) => `${count} ${state}`);
+  const total = Object.values(gossip.Counts).reduce((sum, count) => sum + count, 0);
   const slowest = Math.max(1, ...gossip.Members.map(({ RttMs }) => RttMs ?? 0));
   return (
     <section>
@@ -35,6 +36,12 @@ export function Gossip() {
           </strong>
         )}
       </p>
+      {total > gossip.Members.length && (
+        <p class="quiet">
+          {gossip.Members.length} of {total.toLocaleString()} are listed: those that do not respond, then the
+          slowest.
+        </p>
+      )}
       <Table
         rows={gossip.Members}
         keyOf={({ Name }) => Name}

@@ -1,44 +1,64 @@
 /** The list of problems needs a leader. Without it, the catalog of any server still has the last recorded failures. */
-import { checksOf } from '../data/catalog.ts';
-import { useCatalog } from '../data/live.ts';
-import { worstFirst } from '../data/statuses.ts';
+import { useList } from '../data/lists.ts';
 import { checkHref, nodeHref } from '../route.ts';
-import { useMore } from './more.tsx';
 import { Output } from './output.tsx';
+import { usePager } from './pager.tsx';
 import { Status, toneOf } from './status.tsx';
 
+const pageRows = 50;
+
 export function LastFailures() {
-  const failures = [...useCatalog()!.nodes.values()].flatMap((node) => {
-    if (node.state === 'failed')
-      return [{ status: 'failed', name: node.name, link: nodeHref(node.name), output: '' }];
-    return checksOf(node)
-      .filter(({ status }) => ['critical', 'stale', 'warning'].includes(status))
-      .map(({ id, name, status, output }) => ({
-        status,
-        name: `${name} on ${node.name}`,
-        link: checkHref(node.name, id),
-        output,
-      }));
-  });
-  const { shown, more } = useMore(worstFirst(failures));
-  if (failures.length === 0) return null;
+  const nodePager = usePager(pageRows);
+  const checkPager = usePager(pageRows);
+  const nodes = useList('nodes', { status: ['failed', 'missing'], ...nodePager.page });
+  const checks = useList('checks', { status: ['critical', 'stale', 'warning'], ...checkPager.page });
+  if (!nodes?.Matching && !checks?.Matching) return null;
   return (
     <section>
       <h2>Last recorded failures</h2>
-      <ol class="problems">
-        {shown.map(({ status, name, link, output }) => (
-          <li key={link} class={toneOf(status)}>
-            <div class="what">
-              <Status status={status} label={`was ${status}`} />
-              <a class="name" href={link}>
-                {name}
-              </a>
-            </div>
-            <Output text={output} lines={3} />
-          </li>
-        ))}
-      </ol>
-      {more}
+      <Failures
+        failures={nodes?.Rows.map((node) => ({
+          status: node.Status,
+          name: node.Name,
+          link: nodeHref(node.Name),
+        }))}
+      />
+      {nodePager.buttons(nodes?.Matching)}
+      <Failures
+        failures={checks?.Rows.map((check) => ({
+          status: check.Status,
+          name: `${check.Name} on ${check.Node}`,
+          link: checkHref(check.Node, check.ID),
+          output: check.Output,
+        }))}
+      />
+      {checkPager.buttons(checks?.Matching)}
     </section>
+  );
+}
+
+interface Failure {
+  readonly status: string;
+  readonly name: string;
+  readonly link: string;
+  readonly output?: string;
+}
+
+function Failures({ failures = [] }: { failures: readonly Failure[] | undefined }) {
+  if (failures.length === 0) return null;
+  return (
+    <ol class="problems">
+      {failures.map(({ status, name, link, output = '' }) => (
+        <li key={link} class={toneOf(status)}>
+          <div class="what">
+            <Status status={status} label={`was ${status}`} />
+            <a class="name" href={link}>
+              {name}
+            </a>
+          </div>
+          <Output text={output} lines={3} />
+        </li>
+      ))}
+    </ol>
   );
 }

@@ -1,32 +1,52 @@
 /** Problems with their output, and who was notified. */
 
+import { useState } from 'preact/hooks';
+import type { ProblemGroup } from '../../../proto/schema/lists.ts';
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
-import { useCatalog } from '../data/live.ts';
-import { describeNodes, groupProblems, type ProblemGroup } from '../data/problem-groups.ts';
+import type { ApiProblemPage } from '../../http/ui/lists-schemas.ts';
+import type { Params } from '../data/api.ts';
+import { useProblems } from '../data/lists.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
+import { listText } from '../text/names.ts';
 import { outputOf } from '../text/problems.ts';
-import { Acknowledge } from './acknowledge.tsx';
-import { useMore } from './more.tsx';
+import { Acknowledge, AcknowledgeGroup } from './acknowledge.tsx';
 import { Output } from './output.tsx';
+import { usePager } from './pager.tsx';
 import { Since } from './since.tsx';
 import { Status, toneOf } from './status.tsx';
 
-export function ProblemList({ problems }: { problems: readonly ApiProblem[] }) {
-  const { shown, more } = useMore(groupProblems(problems));
-  if (problems.length === 0) return null;
+export const problemsPerPage = 25;
+const nodesPerPage = 100;
+
+/** `selection` has parameters of `/v1/lists/problems`. */
+export function ProblemList({ selection }: { selection: Params }) {
+  const pager = usePager(problemsPerPage);
+  const page = useProblems({ ...selection, grouped: true, ...pager.page });
   return (
     <>
-      <ol class="problems">
-        {shown.map((group) =>
-          group.problems.length === 1 ? (
-            <ProblemItem key={group.key} problem={group.problems[0]!} />
-          ) : (
-            <GroupItem key={group.key} group={group} />
-          ),
-        )}
-      </ol>
-      {more}
+      <ProblemEntries page={page} selection={selection} />
+      {pager.buttons(page?.Matching)}
     </>
+  );
+}
+
+export function ProblemEntries({ page, selection }: { page: ApiProblemPage | undefined; selection: Params }) {
+  if (page === undefined || page.Rows.length === 0) return null;
+  return (
+    <ol class="problems">
+      {page.Rows.map(({ Problem, Group }) =>
+        Group === null ? (
+          <ProblemItem key={Problem.ID} problem={Problem} />
+        ) : (
+          <GroupItem
+            key={`${Group.Key} ${Problem.Expected}`}
+            newest={Problem}
+            group={Group}
+            members={{ ...selection, expected: Problem.Expected, 'in-group': Group.Key, output: 0 }}
+          />
+        ),
+      )}
+    </ol>
   );
 }
 
@@ -58,41 +78,50 @@ function ProblemItem({ problem }: { problem: ApiProblem }) {
         </div>
       )}
       <Output text={outputOf(problem)} lines={3} />
-      <Acknowledge problems={[problem]} />
+      <Acknowledge problem={problem} />
     </li>
   );
 }
 
 /** The same failure on many nodes. */
-function GroupItem({ group: { title, problems } }: { group: ProblemGroup }) {
-  const newest = problems[0]!;
-  const { nodes } = useCatalog()!;
-  const { shown, more } = useMore(problems.toSorted((a, b) => a.Node.localeCompare(b.Node)));
+function GroupItem({ newest, group, members }: { newest: ApiProblem; group: ProblemGroup; members: Params }) {
+  const [isOpen, setOpen] = useState(false);
   return (
     <li class={toneOf(newest.Severity)}>
       <div class="what">
         <Status status={newest.Status} />
-        <span class="name">{title}</span>
-        <Since ms={Date.parse(problems.at(-1)!.Since)} />
+        <span class="name">
+          {newest.CheckName || 'No response'} on {group.Nodes.toLocaleString()} nodes
+        </span>
+        <Since ms={Date.parse(group.Since)} />
       </div>
-      {describeNodes(problems, nodes).map((line) => (
-        <div key={line} class="where">
-          {line}
-        </div>
-      ))}
+      {group.SharedMeta.length > 0 && <div class="where">All have {group.SharedMeta.join(', ')}</div>}
+      {group.ServiceCount > 0 && (
+        <div class="where">Services: {listText(group.Services, group.ServiceCount)}</div>
+      )}
       {newest.Kind === 'check' && <Output text={outputOf(newest)} lines={3} />}
-      <details>
+      <details onToggle={(event) => setOpen(event.currentTarget.open)}>
         <summary>Show the nodes</summary>
-        <ul class="names">
-          {shown.map((problem) => (
-            <li key={problem.ID}>
-              <a href={hrefOf(problem)}>{problem.Node}</a> <Since ms={Date.parse(problem.Since)} />
-            </li>
-          ))}
-        </ul>
-        {more}
+        {isOpen && <GroupNodes members={members} />}
       </details>
-      <Acknowledge problems={problems} />
+      <AcknowledgeGroup newest={newest} group={group} members={members} />
     </li>
+  );
+}
+
+function GroupNodes({ members }: { members: Params }) {
+  const pager = usePager(nodesPerPage);
+  const page = useProblems({ ...members, ...pager.page });
+  return (
+    <>
+      <ul class="names">
+        {page?.Rows.map(({ Problem }) => (
+          <li key={Problem.ID}>
+            <a href={hrefOf(Problem)}>{Problem.Node}</a> <Since ms={Date.parse(Problem.Since)} />
+          </li>
+        ))}
+      </ul>
+      {pager.buttons(page?.Matching)}
+    </>
   );
 }

@@ -35,14 +35,13 @@ interface ChoiceProps {
   /** Text before each option. */
   readonly prefix?: string;
   readonly options: readonly string[];
+  /** Of all values, if `options` has only the first ones. */
+  readonly count?: number | undefined;
 }
 
-/** The search finds the other values. */
-const optionsMax = 300;
-
-export function Choice({ name, label, none, prefix = '', options }: ChoiceProps) {
+export function Choice({ name, label, none, prefix = '', options, count = 0 }: ChoiceProps) {
   // The value of a shared address is offered even if no row has it any more.
-  const offered = [...new Set([...options.slice(0, optionsMax), query(name)])].filter(Boolean);
+  const offered = [...new Set([...options, query(name)])].filter(Boolean);
   if (offered.length === 0) return null;
   return (
     <select
@@ -57,16 +56,14 @@ export function Choice({ name, label, none, prefix = '', options }: ChoiceProps)
           {option}
         </option>
       ))}
+      {count > options.length && (
+        <option disabled>… and {count - options.length} more: use the search</option>
+      )}
     </select>
   );
 }
 
-/** True if every word of the search is in one of the texts, and the status is the selected one. */
-export function matchesSearch(texts: readonly string[], status: string): boolean {
-  const wanted = query('status');
-  if (wanted !== '' && wanted !== status) return false;
-  const words = query('q').toLowerCase().split(/\s+/).filter(Boolean);
-  if (words.length === 0) return true;
-  const all = texts.join('\n').toLowerCase();
-  return words.every((word) => all.includes(word));
+/** What the search bar selects, as parameters of a request. */
+export function searchParams(): { readonly q: string; readonly status: string } {
+  return { q: query('q'), status: query('status') };
 }

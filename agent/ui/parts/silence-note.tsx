@@ -1,23 +1,23 @@
 /** Says who has silenced something until when, with a button that ends the silence. */
 
 import type { ComponentChildren } from 'preact';
+import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { request } from '../data/api.ts';
-import type { Check, Node } from '../data/catalog.ts';
 import { findSilence } from '../data/silence-match.ts';
-import { loadSilences, silences } from '../data/silences.ts';
+import { reloadSilences, silences } from '../data/silences.ts';
 import { ChangeButton } from './actions.tsx';
 import { At } from './since.tsx';
 
 export function EndSilence({ id, children }: { id: string; children: ComponentChildren }) {
   const path = `/v1/silences/${encodeURIComponent(id)}`;
   return (
-    <ChangeButton change={() => request(path, { method: 'DELETE' }).then(loadSilences)}>
+    <ChangeButton change={() => request(path, { method: 'DELETE' }).then(reloadSilences)}>
       {children}
     </ChangeButton>
   );
 }
 
-export function SilenceNote({ node, check }: { node: Node; check: Check | undefined }) {
+export function SilenceNote({ node, check }: { node: string; check: ListedCheck | undefined }) {
   const silence = findSilence(silences.value, { node, check });
   if (silence === undefined) return null;
   return (

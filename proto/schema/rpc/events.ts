@@ -1,7 +1,7 @@
 /** Subscriptions to the event log, and histories. */
 import { z } from 'zod';
 import { cursorName } from '../command.ts';
-import type { StreamRecord } from '../event.ts';
+import type { HealthEvent, StreamRecord } from '../event.ts';
 import { call, stream } from './wire.ts';
 
 const names = z.array(z.string().max(1_000)).max(1_000).readonly();
@@ -35,6 +35,31 @@ const readParams = z.object({
   /** The subscriber acknowledges events. If it has not acknowledged what it got for 10 s, the next one may read. */
   confirms: z.boolean().optional(),
 });
+
+const eventSearch = z.object({
+  filter: eventFilter,
+  /** Words that must all be in the names, the kind or the output. */
+  text: z.string().max(1_000),
+  /** Only offsets between these two. Null: to the end of the log. */
+  after: z.int().nonnegative(),
+  before: z.int().positive().nullable(),
+  limit: z.int().min(1).max(1_000),
+});
+export type EventSearch = Readonly<z.infer<typeof eventSearch>>;
+
+export interface FoundEvents {
+  /** Newest first, with the name that the check has now, or ''. */
+  readonly events: ReadonlyArray<{ readonly event: HealthEvent; readonly checkName: string }>;
+  /** The `before` of the search for older events; 0 if there are none. */
+  readonly before: number;
+  /** RFC 3339 time back to which the search reached; '' if the log still has its first event and all of it was searched. */
+  readonly since: string;
+  /** All gaps of the log. */
+  readonly gaps: ReadonlyArray<{ readonly from: number; readonly to: number; readonly reason: string }>;
+  /** Of the last event of the log. */
+  readonly offset: number;
+  readonly logId: string;
+}
 
 const historyQuery = z.object({
   node: z.string().min(1),
@@ -97,6 +122,7 @@ export interface HistoryAnswer {
 
 export const eventRpc = {
   'events.read': stream(readParams).yields<StreamRecord>(),
+  'events.search': call(eventSearch).returns<FoundEvents>(),
   'events.history': call(historyQuery).returns<HistoryAnswer>(),
   'events.serviceHistory': call(
     z.object({ name: z.string().min(1), sinceMs: z.number().nonnegative() }),

@@ -7,6 +7,7 @@ export * from './cluster.ts';
 export * from './cursors.ts';
 export * from './events.ts';
 export * from './journal.ts';
+export * from './lists.ts';
 export * from './liveness.ts';
 export * from './node-claim.ts';
 export * from './notify.ts';

@@ -1,6 +1,6 @@
 /** The list of problems. The page, the command line, metrics and notifications all use it. */
 import { z } from 'zod';
-import { call, type Nothing, noParams } from './wire.ts';
+import { call, type Nothing } from './wire.ts';
 
 /** What a problem is about, also after that was deregistered. Names that do not apply are ''. */
 export interface ProblemSubject {
@@ -93,8 +93,11 @@ export interface ProblemList {
 }
 
 export const problemsRpc = {
-  /** Only what the token may read. Fails with PERMISSION_DENIED if that is nothing, because an empty list means that all is well. */
-  'problems.list': call(noParams).returns<ProblemList>(),
+  /**
+   * Only what the token may read. Fails with PERMISSION_DENIED if that is nothing, because an empty list means that all is well.
+   * `ofServices`: only problems of the kind `service`.
+   */
+  'problems.list': call(z.object({ ofServices: z.boolean().optional() })).returns<ProblemList>(),
   /** `force-leave`: a failed or stopped node is no longer expected back, and its problems end. False for any other node. */
   'node.retire': call(z.object({ node: z.string().max(512) })).returns<{ isRetired: boolean }>(),
   /** `leave`: the agent is about to leave for good. */

@@ -11,6 +11,7 @@ import type { Consensus } from '../../consensus/consensus.ts';
 import { holdMs } from '../../consensus/forward-to-leader.ts';
 import { onLeaderLost } from '../../consensus/leader-loss.ts';
 import { fetchFromPeers } from '../../events/backfill.ts';
+import { searchEvents } from '../../events/search.ts';
 import { type SubscriptionItem, subscribe } from '../../events/subscription.ts';
 import type { Caller } from '../caller.ts';
 import { defineMethods } from '../method.ts';
@@ -30,6 +31,17 @@ export const eventMethods = defineMethods(eventRpc, {
     runsOn: ({ cursor }) => (cursor === undefined ? 'any' : 'leader'),
     handle: (params, { context, consensus, caller }, signal) =>
       untilStopped(context, signal, (ended) => readUntil(context, consensus, params, caller, ended)),
+  },
+  'events.search': {
+    access: 'filtered',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: async (search, { consensus: { history, fsm, events }, context: { clock }, caller }) => {
+      requireEventRead(caller.access());
+      const ports = { index: history.index, clock, catalog: () => fsm.state.catalog };
+      const found = await searchEvents(ports, search, caller.access());
+      return { ...found, gaps: fsm.state.events.gaps, logId: events.logId };
+    },
   },
   'events.history': {
     access: ({ node, check }, request) => requireChecksRead(node, check === '' ? [] : [check], request),

@@ -9,6 +9,7 @@ import { clusterMethods } from './cluster.ts';
 import { cursorMethods } from './cursors.ts';
 import { eventMethods } from './events.ts';
 import { journalMethods } from './journal.ts';
+import { listMethods } from './lists.ts';
 import { livenessMethods } from './liveness.ts';
 import { nodeClaimMethods } from './node-claim.ts';
 import { notifyMethods } from './notify.ts';
@@ -28,6 +29,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...cursorMethods,
   ...eventMethods,
   ...journalMethods,
+  ...listMethods,
   ...livenessMethods,
   ...nodeClaimMethods,
   ...notifyMethods,

@@ -2,37 +2,27 @@
 
 import type { Access } from '../../../proto/acl/access.ts';
 import { canReadService, requireEventRead } from '../../../proto/acl/event-access.ts';
-import { type ListedProblem, type Problem, problemsRpc } from '../../../proto/schema/rpc/problems.ts';
+import {
+  type ListedProblem,
+  type Problem,
+  type ProblemList,
+  problemsRpc,
+} from '../../../proto/schema/rpc/problems.ts';
 import { filterSliced, mapSliced, sortSliced } from '../../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { notificationsOf } from '../../notify/explain.ts';
 import { listProblems } from '../../problems/list.ts';
 import { serviceCounts } from '../../problems/service-counts.ts';
 import { requireNode } from '../caller.ts';
-import { defineMethods, leaderRead } from '../method.ts';
+import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 
 export const problemMethods = defineMethods(problemsRpc, {
   'problems.list': {
     ...leaderRead,
     access: 'filtered',
-    handle: async (_, { caller, consensus, context }) => {
-      const access = caller.access();
-      if (!access.allowsAny('service:read')) requireEventRead(access);
-      const { state } = consensus.fsm;
-      const now = { elapsedMs: consensus.raftNode.elapsedMs, wallMs: context.clock.wallMs() };
-      const all = listProblems(state, now);
-      const notifications = notificationsOf(state, all, context.notify.config(), now, access.readsAll);
-      const nodes = state.catalog.nodes().filter(({ name }) => access.allows('node:read', name));
-      const stoppedNodes = [...state.absentNodes.keys()].filter((name) => access.allows('node:read', name));
-      const count = (wanted: string) => nodes.filter((row) => row.state === wanted).length;
-      const counts = {
-        nodes: { alive: count('alive'), expected: count('alive') + count('failed') + stoppedNodes.length },
-        services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
-      };
-      return {
-        problems: await runSliced(context.clock, openProblems(all, access, notifications)),
-        ...counts,
-      };
+    handle: ({ ofServices }, request) => {
+      requireProblemRead(request.caller.access());
+      return readProblems(request, ({ kind }) => !ofServices || kind === 'service');
     },
   },
   'node.retire': {
@@ -61,14 +51,41 @@ export const problemMethods = defineMethods(problemsRpc, {
   },
 });
 
+/** Throws PERMISSION_DENIED if the token may read nothing, because an empty list means that all is well. */
+export function requireProblemRead(access: Access): void {
+  if (!access.allowsAny('service:read')) requireEventRead(access);
+}
+
+/** What the caller may read. `isWanted` selects problems, and does not change the counts. */
+export async function readProblems(
+  { caller, consensus, context }: MethodRequest,
+  isWanted: (problem: Problem) => boolean,
+): Promise<ProblemList> {
+  const access = caller.access();
+  const { state } = consensus.fsm;
+  const now = { elapsedMs: consensus.raftNode.elapsedMs, wallMs: context.clock.wallMs() };
+  const all = listProblems(state, now);
+  const open = all.filter((problem) => problem.ended === null && isWanted(problem));
+  const nodes = state.catalog.nodes().filter(({ name }) => access.allows('node:read', name));
+  const stoppedNodes = [...state.absentNodes.keys()].filter((name) => access.allows('node:read', name));
+  const count = (wanted: string) => nodes.filter((row) => row.state === wanted).length;
+  const counts = {
+    nodes: { alive: count('alive'), expected: count('alive') + count('failed') + stoppedNodes.length },
+    services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
+  };
+  if (open.length === 0) return { problems: [], ...counts };
+  const notifications = notificationsOf(state, all, context.notify.config(), now, access.readsAll);
+  return { problems: await runSliced(context.clock, openProblems(open, access, notifications)), ...counts };
+}
+
 /** The problems are those of one index. Why one is not notified may be newer by some slices. */
 function* openProblems(
-  all: readonly Problem[],
+  open: readonly Problem[],
   access: Access,
   notifications: ReturnType<typeof notificationsOf>,
 ): Work<ListedProblem[]> {
-  const open = yield* filterSliced(all, (problem) => problem.ended === null && canRead(access, problem));
-  const listed = yield* mapSliced(open, (problem) => ({
+  const readable = yield* filterSliced(open, (problem) => canRead(access, problem));
+  const listed = yield* mapSliced(readable, (problem) => ({
     ...withReadableCauses(access, problem),
     ...notifications(problem),
   }));

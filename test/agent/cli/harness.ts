@@ -109,3 +109,8 @@ export async function ask(answers: Record<string, Reply>, argv: readonly string[
   const result = await rollcall([...argv, '--http-addr', agent.address]);
   return { ...result, requests: agent.requests };
 }
+
+/** The reply of the servers with the most similar name. */
+export function similar(name: string): Record<string, Reply> {
+  return { 'GET /v1/lists/names': { body: { Names: [name], Matching: 1, Total: 10 } } };
+}

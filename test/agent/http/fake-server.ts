@@ -19,13 +19,19 @@ import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { runAtOnce } from '../../../proto/slices/scheduler.ts';
 import { metricsOf } from '../../../server/catalog/metrics.ts';
+import { type PageLimits, StoredEvent } from '../../../server/events/event-cache.ts';
+import { EventIndex } from '../../../server/events/event-index.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
 import { Fsm } from '../../../server/fsm/fsm.ts';
 import { gapAt } from '../../../server/fsm/offset-gaps.ts';
 import { catalogRead } from '../../../server/reads/catalog.ts';
 import { IndexNotifier } from '../../../server/reads/index-notifier.ts';
 import { epochOf, resultOf, versionOf } from '../../../server/reads/read.ts';
+import { eventMethods } from '../../../server/rpc/methods/events.ts';
+import { listMethods } from '../../../server/rpc/methods/lists.ts';
 import { realClock } from './real-clock.ts';
+
+const realMethods = { ...eventMethods, ...listMethods };
 
 export class FakeServer implements Rpc {
   readonly #fsm = new Fsm({
@@ -201,6 +207,11 @@ export class FakeServer implements Rpc {
         return {};
       case 'events.history':
         return { ...this.history, offset: this.lastOffset, logId: this.logId };
+      case 'events.search':
+      case 'lists.checks':
+      case 'lists.names':
+      case 'lists.nodes':
+        return this.#handle(method, params);
       case 'status':
         return {
           leader: '127.0.0.1:8300',
@@ -214,6 +225,19 @@ export class FakeServer implements Rpc {
       default:
         throw new ExpectedError('PROTOCOL', method);
     }
+  }
+
+  /** Runs the handler of a real server, for methods that read only the catalog and the events. */
+  #handle(method: keyof typeof realMethods, params: unknown): unknown {
+    const read = async (after: number, { limit }: PageLimits) =>
+      [...this.#events.values()]
+        .filter(({ Offset }) => Offset > after)
+        .slice(0, limit)
+        .map(StoredEvent.from);
+    const events = { logId: this.logId, first: this.firstKept, last: this.lastOffset, read };
+    const consensus = { fsm: this.#fsm, events, history: { index: new EventIndex(events, realClock) } };
+    const request = { consensus, context: { clock: realClock }, caller: { access: () => this.access } };
+    return realMethods[method].handle(params, request as never, new AbortController().signal);
   }
 
   async *#read(

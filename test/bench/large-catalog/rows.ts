@@ -200,7 +200,7 @@ async function atLeader(run: Run, readers: number, pathOf: (index: number) => st
   await stability(run, Array(readers).fill(await run.cluster.leader()), pathOf);
 }
 
-async function longestBlock({ program }: Agent): Promise<Block> {
+export async function longestBlock({ program }: Agent): Promise<Block> {
   const file = `${process.env.BENCH_FOLDER}/${program.pid}`;
   await rm(file, { force: true });
   program.signal('SIGUSR2');

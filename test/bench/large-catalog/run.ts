@@ -4,7 +4,7 @@
  *
  *     npm run build && node dist/test/bench/large-catalog/run.js [options]
  *
- *     --rows A,B       names in rows.ts; default: all
+ *     --rows A,B       names in rows.ts and operator-rows.ts; default: all
  *     --products A,B   `rollcall`, `consul`, or the path of another built checkout; default: rollcall,consul
  *     --nodes 5000  --output-bytes 100  --changes 50 (a second)  --agents 100
  *     --long-outputs   one check of each instance has an output of 4 kB
@@ -20,7 +20,11 @@ import { Cluster } from '../consul/cluster.ts';
 import { machineLine } from '../support/figures.ts';
 import { temporaryFolder } from '../support/program.ts';
 import { Catalog } from './catalog.ts';
-import { duringChanges, type Run, rows } from './rows.ts';
+import { operatorRows } from './operator-rows.ts';
+import { duringChanges, type Run, rows as readRows } from './rows.ts';
+
+// The last of `readRows` leave many agents behind, and `memory` needs fresh servers.
+const rows: typeof readRows = { memory: readRows.memory!, ...operatorRows, ...readRows };
 
 const { values } = parseArgs({
   options: {

@@ -6,6 +6,7 @@ import type { ParamsOf, RpcMethod, RpcPeer } from '../../../proto/rpc.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
+import { listQuery, problemQuery } from '../lists/queries.ts';
 import { observed } from '../liveness/fixtures.ts';
 import { deleteToken, management, putToken, tokenOf, writeNode } from './tokens.ts';
 
@@ -90,11 +91,21 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'events.history': [ownNode, { node, check: '', sinceMs: 0 }],
   'events.read': [managers, { after: 0, logId: '', filter, cursor: 'mail' }],
   'events.serviceHistory': [managers, { name: 'shop', sinceMs: 0 }],
+  'events.search': [
+    [...readers, 'agent', 'otherAgent', 'posingAgent'],
+    { filter, text: '', after: 0, before: null, limit: 1 },
+  ],
   'journal.compare': [ownNode, { ...journal, services: [], checks: [] }],
   'journal.deliver': [ownNode, { ...journal, records: [] }],
   'journal.digest': [ownNode, { ...journal, digest: '' }],
   'leader.time': [anyone, {}],
   'leader.transfer': [operators, { to: 'x' }],
+  'lists.checks': [validTokens, listQuery()],
+  'lists.instances': [validTokens, listQuery()],
+  'lists.names': [validTokens, { fields: ['Node'], prefix: '', near: '' }],
+  'lists.nodes': [validTokens, listQuery()],
+  'lists.problems': [[...readers, 'agent', 'otherAgent', 'posingAgent'], problemQuery()],
+  'lists.services': [validTokens, listQuery()],
   'liveness.observe': [ownNode, { observations: [observed('x', { observer: node })] }],
   'liveness.probe': [servers, { ...member, ping: null }],
   'node.claim': [anyone, { claim, isVerified: false }],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { run } from '../../../../agent/cli/program.ts';
-import { ask, fakeAgent, rollcall, Terminal } from '../harness.ts';
+import { ask, fakeAgent, rollcall, similar, Terminal } from '../harness.ts';
 
 const check = (Node: string, CheckID: string, Status: string, more: object = {}) => ({
   Node,
@@ -112,7 +112,7 @@ test('a name selects a node, a service or a check, and shows its whole output', 
       '',
     ]);
   }
-  const { code, error } = await ask(health(rows), ['checks', 'shpo']);
+  const { code, error } = await ask({ ...health([]), ...similar('shop') }, ['checks', 'shpo']);
   expect([code, error]).toEqual([
     1,
     'rollcall: unknown node, service or check "shpo": did you mean "shop"?\n',

@@ -65,7 +65,7 @@ test('a restored snapshot is printed as one gap with its reason', async () => {
 
 test('all filters are sent to the agent', async () => {
   const agent = await fakeAgent(({ path }) =>
-    path === '/v1/events' ? { body: '{"Position":5}\n' } : { body: [{ Node: 'a b' }] },
+    path === '/v1/events/search' ? { body: { Events: [], Gaps: [], Before: 0 } } : undefined,
   );
   const filters = [
     '--kind',
@@ -78,7 +78,7 @@ test('all filters are sent to the agent', async () => {
     'Node == "a"',
   ];
   expect(await rollcall(['events', ...filters, '--http-addr', agent.address])).toMatchObject({ code: 0 });
-  const { query } = agent.requests.findLast(({ path }) => path === '/v1/events')!;
+  const { query } = agent.requests.findLast(({ path }) => path === '/v1/events/search')!;
   expect(query.getAll('kind')).toEqual(['node.failed', 'node.left']);
   expect([query.get('node'), query.get('filter')]).toEqual(['a b', 'Node == "a"']);
 });
@@ -200,12 +200,17 @@ test('--local prints the events that the agent received by gossip, also with --f
 });
 
 test('a misspelled node without events is an error with a suggestion', async () => {
-  const agent = await fakeAgent(({ path }) =>
-    path === '/v1/events' ? { body: '{"Position":5}\n' } : { body: [{ Node: 'web-1' }, { Node: 'db' }] },
-  );
-  expect(await rollcall(['events', '--node', 'wbe-1', '--http-addr', agent.address])).toEqual({
+  const { events } = await log(2);
+  expect(await events('--node', 'wbe-1')).toEqual({
     code: 1,
     out: '',
     error: 'rollcall: unknown node "wbe-1": did you mean "web-1"?\n',
   });
+});
+
+test('a filter finds events anywhere in the log', async () => {
+  const { on, events } = await log(2);
+  on.server.flap('web-2', 'critical', 10_050);
+  expect(offsets((await events(...json, '--node', 'web-1')).out)).toEqual([1, 2]);
+  expect(offsets((await events(...json, '--filter', 'Node == "web-1"')).out)).toEqual([1, 2]);
 });

@@ -2,11 +2,9 @@ import { expect, test } from 'vitest';
 import { fakeAgent, type Request, rollcall } from '../harness.ts';
 
 const rows = [
-  ['web-1', 'serfHealth'],
-  ['web-1', 'http'],
   ['web-1', 'disk'],
+  ['web-1', 'http'],
   ['web-2', 'disk'],
-  ['web-2', '_node_maintenance'],
 ].map(([Node, CheckID]) => ({ Node, CheckID }));
 
 function past({ query }: Request, known: (node: string, check: string) => boolean) {
@@ -28,10 +26,15 @@ function past({ query }: Request, known: (node: string, check: string) => boolea
   };
 }
 
-function agentWithHistory(known: (node: string, check: string) => boolean) {
+/** `hidden`: number of checks that are not on the first page of the list. */
+function agentWithHistory(known: (node: string, check: string) => boolean, hidden = 0) {
   return fakeAgent((request) => {
-    if (request.path === '/v1/health/state/any') return { body: rows };
-    if (request.path === '/v1/catalog/nodes') return { body: [{ Node: 'web-1' }, { Node: 'web-2' }] };
+    const [node, named] = [request.query.get('node'), request.query.get('named')];
+    const found = rows.filter(({ Node, CheckID }) => Node === node || CheckID === named);
+    const Rows = found.map(({ Node, CheckID }) => ({ Node, ID: CheckID }));
+    if (request.path === '/v1/lists/nodes') return { body: { Total: Math.min(1, found.length) } };
+    if (request.path === '/v1/lists/checks') return { body: { Rows, Matching: found.length + hidden } };
+    if (request.path === '/v1/health/node/web-1') return { body: rows };
     return request.path === '/v1/events/history' ? { body: past(request, known) } : undefined;
   });
 }
@@ -68,4 +71,11 @@ test('history of a name without events is an error', async () => {
     out: '',
     error: 'rollcall: unknown node, service or check "nobody"\n',
   });
+});
+
+test('history says how many checks it leaves out, also with JSON', async () => {
+  const { address } = await agentWithHistory(() => true, 4_800);
+  expect((await rollcall(['history', 'disk', '--http-addr', address])).out).toContain('… and 4800 more');
+  const { error } = await rollcall(['history', 'disk', '--format', 'json', '--http-addr', address]);
+  expect(error).toContain('… and 4800 more');
 });

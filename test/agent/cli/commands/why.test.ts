@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { draftEvent } from '../../../../proto/schema/event-draft.ts';
-import { ask } from '../harness.ts';
+import { ask, fakeAgent, rollcall } from '../harness.ts';
 
 const evidence = {
   node: 'web-2',
@@ -40,12 +40,9 @@ function event(Offset: number, fields: Partial<HealthEvent> & Pick<HealthEvent, 
   return { ...draftEvent(fields), Schema: 1, Offset, Time: '2026-11-22T03:12:01.200Z', Node: 'web-2' };
 }
 
-function log(...body: HealthEvent[]) {
-  return {
-    'GET /v1/events': {
-      body: `${[...body, { Position: 50 }].map((one) => JSON.stringify(one)).join('\n')}\n`,
-    },
-  };
+function log(...events: HealthEvent[]) {
+  const Events = events.toReversed().map((Event) => ({ Event }));
+  return { 'GET /v1/events/search': { body: { Events, Before: 0, Since: '2026-11-01T00:00:00.000Z' } } };
 }
 
 test('why prints the evidence of the latest failure and the events since then', async () => {
@@ -90,7 +87,7 @@ test('why reports a failure without evidence, and a node without a failure', asy
   );
   expect(await ask(log(), ['why', 'web-2'])).toMatchObject({
     code: 1,
-    error: 'rollcall: no failure of web-2 among the last 100000 events\n',
+    error: 'rollcall: no failure of web-2 in the event log, which begins at 2026-11-01T00:00:00.000Z\n',
   });
 });
 
@@ -98,7 +95,7 @@ test('why uses the gossip events of the agent if no server responds', async () =
   const { Offset: _, ...failed } = event(40, { Kind: 'node.failed', Evidence: evidence });
   const local = { ...failed, Omitted: 0 };
   const answers = (body: object[]) => ({
-    'GET /v1/events': { status: 500, body: 'No known Consul servers' },
+    'GET /v1/events/search': { status: 500, body: 'No known Consul servers' },
     'GET /v1/events/local': { body },
   });
   const recovered = { ...local, Kind: 'node.recovered', From: 'failed', To: 'alive' };
@@ -145,4 +142,15 @@ test('why says who cannot reach a node that has not failed', async () => {
 test('why prints the evidence of the servers as a sentence', async () => {
   const failed = event(40, { Kind: 'node.failed', Evidence: { Reason: 's1 probed 10.0.0.2: no answer.' } });
   expect((await ask(log(failed), ['why', 'web-2'])).out).toContain('\n  s1 probed 10.0.0.2: no answer.\n');
+});
+
+test('why reads older events until it finds the failure, and no further', async () => {
+  const { address, requests } = await fakeAgent(({ path, query }) => {
+    const Offset = (Number(query.get('before')) || 43) - 1;
+    const Event = event(Offset, { Kind: Offset === 40 ? 'node.failed' : 'node.left' });
+    return path === '/v1/events/search' ? { body: { Events: [{ Event }], Before: Offset } } : undefined;
+  });
+  const { out } = await rollcall(['why', 'web-2', '--http-addr', address]);
+  expect(out).toMatch(/\(event 40\).*Since then:\n +41 .*\n +42 /s);
+  expect(requests.at(-1)!.query.get('before')).toBe('41');
 });

@@ -1,18 +1,31 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
-import type { ApiCheck } from '../../../../agent/cli/commands/checks.ts';
 import { Api } from '../../../../agent/cli/http-api.ts';
 import { widthOf } from '../../../../agent/cli/output/width.ts';
 import { ClusterData } from '../../../../agent/cli/top/cluster-data.ts';
 import { TopView } from '../../../../agent/cli/top/view.ts';
+import type { ApiProblem } from '../../../../agent/http/notify/problems-schemas.ts';
 import type { ClusterStatus, ServerState } from '../../../../agent/http/ui/cluster-status-schemas.ts';
+import { countProblems } from '../../../../proto/problem-summary.ts';
+import type { ListedCheck, ListPage } from '../../../../proto/schema/lists.ts';
 import { noProblems, problem } from '../../ui/problem.ts';
+import { fakeAgent } from '../harness.ts';
 
-function top(Output = '') {
-  const data = new ClusterData(new Api('127.0.0.1'), 2_000);
-  data.checks.value = Array.from(
-    { length: 100 },
-    (_, n) => ({ Node: `web-${n}`, CheckID: 'disk', ServiceName: '', Status: 'passing', Output }) as ApiCheck,
+function checkPage(Rows: readonly ListedCheck[], Matching = Rows.length): ListPage<ListedCheck> {
+  const Statuses = [{ Status: 'passing', Count: Matching }];
+  return { Rows, Matching, Total: Matching, Statuses, Groups: [], GroupCount: 0, Choices: null };
+}
+
+function problemPage(...Problems: ApiProblem[]) {
+  const Rows = Problems.map((Problem) => ({ Problem, Group: null }));
+  return { Counts: countProblems({ ...noProblems, Problems }), Matching: Rows.length, Rows };
+}
+
+function top(Output = '', address = '127.0.0.1') {
+  const data = new ClusterData(new Api(address), 600_000);
+  const check = { ID: 'disk', ServiceName: '', Status: 'passing', Output };
+  data.checks.value = checkPage(
+    Array.from({ length: 100 }, (_, n) => ({ ...check, Node: `web-${n}` }) as ListedCheck),
   );
   const view = new TopView(data);
   view.press('2');
@@ -28,17 +41,14 @@ function top(Output = '') {
 
 test('the details of a problem say who was notified', () => {
   const { data, press } = top();
-  data.problems.value = {
-    ...noProblems,
-    Problems: [problem({ Kind: 'node', Status: 'missing', Notified: ['ops'] })],
-  };
+  data.problems.value = problemPage(problem({ Kind: 'node', Status: 'missing', Notified: ['ops'] }));
   expect(press('1')).toMatch(/1 problem;.*> missing +web-1/s);
   expect(press('ENTER')).toContain('Notified ops');
 });
 
 test('a list of problems that cannot be read any more does not look empty', () => {
   const { data, press } = top();
-  data.problems.value = noProblems;
+  data.problems.value = problemPage();
   expect(press('1')).toContain('Everything is passing');
   data.problems.error = 'Permission denied';
   expect(press()).not.toMatch(/Everything is passing|no problems/);
@@ -47,15 +57,39 @@ test('a list of problems that cannot be read any more does not look empty', () =
 test('the selection stays on its row when the order changes', () => {
   const { data, press } = top();
   expect(press('END', 'UP')).toMatch(/^> passing +web-98/m);
-  data.checks.value = data.checks.value!.toReversed();
+  data.checks.value = checkPage(data.checks.value!.Rows.toReversed());
   expect(press()).toMatch(/^> passing +web-98/m);
 });
 
 test('keys such as q and 2 are text while a filter is typed', () => {
-  const { press } = top();
-  expect(press('/', '4', '2', 'q')).toContain('No checks match');
-  expect(press('BACKSPACE', 'ENTER')).toMatch(/web-42.*1 of 1$/s);
-  expect(press('ESCAPE')).toContain('1 of 100');
+  const { data, press } = top();
+  data.checks.value = checkPage([]);
+  expect(press('/', '4', '2', 'q')).toMatch(/No checks match.*Filter: 42q_/s);
+  expect(press('BACKSPACE', 'ENTER')).toContain('Esc clear "42"');
+  expect(press('ESCAPE')).toContain('/ filter');
+});
+
+test('a list that is cut off says so, and the counts are those of all checks', () => {
+  const { data, press } = top();
+  data.checks.value = checkPage(data.checks.value!.Rows, 50_000);
+  expect(press()).toMatch(/50000 passing.*1 of the worst 100 of 50000$/s);
+  data.checks.value = checkPage([], 50_000);
+  expect(press()).toContain('Waiting for the checks');
+});
+
+test('only the rows of the open tab are read, and the servers apply the filter at once', async () => {
+  const agent = await fakeAgent(() => undefined);
+  const { data, press } = top('', agent.address);
+  const asked = () =>
+    agent.requests.map(({ path, query }) => `${path} ${query.get('q')} ${query.get('limit')}`);
+  const stop = new AbortController();
+  const polling = data.poll(stop.signal, () => {});
+  await expect.poll(asked, { timeout: 60_000 }).toContain('/v1/lists/problems null 0');
+  press('/', 'x');
+  await expect.poll(asked, { timeout: 60_000 }).toContain('/v1/lists/checks x 200');
+  stop.abort();
+  await polling;
+  expect(asked().filter((line) => !/^\/v1\/(status|lists)\//.test(line))).toEqual([]);
 });
 
 test('without a leader the screen says STALE and nothing is green', () => {

@@ -1,7 +1,7 @@
 /** All views of the list of problems, with a real server and access control. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { isExpectedProblem } from '../../../../agent/http/notify/problems.ts';
 import type { ApiProblemList } from '../../../../agent/http/notify/problems-schemas.ts';
+import { isExpectedProblem } from '../../../../proto/problem-summary.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
 import { until } from '../../../e2e/agents.ts';
 import { ProblemsHarness } from '../../../server/problems/harness.ts';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { headlineOf, outputOf } from '../../../../agent/ui/text/problems.ts';
+import { countProblems } from '../../../../proto/problem-summary.ts';
 import { noProblems, problem } from '../problem.ts';
 
 test.each([
@@ -24,7 +25,7 @@ test.each([
   ],
   ['a token that reads no node', 'No nodes are visible', { Nodes: { Alive: 0, Expected: 0 } }],
 ])('with %s the headline is "%s"', (_, headline, fields) => {
-  expect(headlineOf({ ...noProblems, ...fields })).toBe(headline);
+  expect(headlineOf(countProblems({ ...noProblems, ...fields }))).toBe(headline);
 });
 
 test('the output of a host that was shut down is marked as old', () => {

@@ -1,0 +1,98 @@
+/** Schemas and descriptions of the routes in `lists.ts`. */
+import { z } from 'zod';
+import {
+  listedCheck,
+  listedInstance,
+  listedNode,
+  listedService,
+  listSummary,
+  problemCounts,
+  problemGroup,
+} from '../../../proto/schema/lists.ts';
+import { problem } from '../notify/problems-schemas.ts';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const page = {
+  node: 'Only of this node.',
+  service: 'Only of the service with this name.',
+  q: 'Words that must all be in the texts of a row, in any case.',
+  offset: 'Number of rows to skip.',
+  limit: 'Maximum number of rows: at most 1,000; default 100.',
+};
+const selection = {
+  ...page,
+  status: 'Only rows with this status; repeatable.',
+  tag: 'Only rows with this tag of a service.',
+  label: 'Only rows with this `KEY=VALUE` in the labels of a check or the metadata of a node.',
+  group: '`tag` or the key of a label: lists groups instead of rows.',
+  'in-group': 'With `group`: lists the rows of the group with this name.',
+  choices: 'Also lists all tags and labels.',
+};
+const check = 'Only of the check with this id.';
+const output = 'Outputs are cut after this number of characters; default 500.';
+
+const pageOf = <Row extends z.ZodType>(row: Row) => listSummary.extend({ Rows: z.array(row) });
+
+const problemPage = z.object({
+  Counts: problemCounts.describe('Of all problems of `node`, `service` and `check`.'),
+  Matching: count.describe('Rows that match, on all pages.'),
+  Rows: z.array(
+    z.object({ Problem: problem.describe('Of a group: the newest.'), Group: problemGroup.nullable() }),
+  ),
+});
+export type ApiProblemPage = JsonOf<typeof problemPage>;
+
+export const operations = {
+  'GET /v1/lists/checks': {
+    summary: 'One page of the checks, the worst first. Those of a failed node count as `failed`.',
+    query: {
+      ...selection,
+      check,
+      named: 'Only checks with this id, or of the service with this id or name.',
+      recorded: 'Also `serfHealth` and maintenance, and each check counts with its own status.',
+      output,
+    },
+    answer: pageOf(listedCheck),
+  },
+  'GET /v1/lists/instances': {
+    summary: 'One page of the instances of services, the worst first.',
+    query: { ...selection, output },
+    answer: pageOf(listedInstance),
+  },
+  'GET /v1/lists/nodes': {
+    summary: 'One page of the nodes, the worst first.',
+    query: selection,
+    answer: pageOf(listedNode),
+  },
+  'GET /v1/lists/services': {
+    summary: 'One page of the services, the worst first.',
+    query: selection,
+    answer: pageOf(listedService),
+  },
+  'GET /v1/lists/problems': {
+    summary: 'One page of the problems, the worst first and the expected ones last. Needs a leader.',
+    query: {
+      ...page,
+      check,
+      expected: '`true` or `false`; default: both.',
+      grouped: 'The same failure on four or more nodes is one row.',
+      'in-group': 'Lists the problems of the group with this key, by node.',
+      output,
+    },
+    answer: problemPage,
+  },
+  'GET /v1/lists/names': {
+    summary: 'The distinct names in the catalog, for completion and suggestions.',
+    query: {
+      field: '`Node`, `ServiceID`, `ServiceName`, `CheckID`, or `Name` of a check; repeatable.',
+      prefix: 'Only names that begin with this text.',
+      near: 'Only this name if it exists, or else the most similar one.',
+    },
+    answer: z.object({
+      Names: z.array(text).describe('The first 10,000.'),
+      Matching: count,
+      Total: count.describe('Before `prefix` and `near`.'),
+    }),
+  },
+} satisfies Operations;

@@ -1,0 +1,76 @@
+/** How problems are counted and described, by the servers and by `rollcall problems` alike. */
+import { stoppingMs } from './schema/constants.ts';
+import type { ProblemCounts } from './schema/lists.ts';
+import type { ListedProblem } from './schema/rpc/problems.ts';
+
+/** Nobody needs to act on such a problem now. */
+export function isExpectedProblem({
+  isStarting,
+  withheld,
+  paused,
+  failingMs,
+  earlierMs,
+  notified,
+}: ListedProblem): boolean {
+  const isStopping = paused === 'deregistered' && failingMs - earlierMs < stoppingMs && notified.length === 0;
+  return isStarting || isStopping || withheld?.reason === 'silence' || withheld?.reason === 'maintenance';
+}
+
+export interface CountedProblem {
+  readonly ID: string;
+  readonly Kind: string;
+  readonly Severity: string;
+  readonly Causes: readonly string[];
+  readonly Expected: boolean;
+}
+
+export interface CountedList {
+  /** Critical before warning. */
+  readonly Problems: readonly CountedProblem[];
+  readonly Nodes: ProblemCounts['Nodes'];
+  readonly Services: ReadonlyArray<{ readonly Healthy: number; readonly Expected: number }>;
+}
+
+export function countProblems({ Problems, Nodes, Services }: CountedList): ProblemCounts {
+  const open = Problems.filter(({ Expected }) => !Expected);
+  const Open = countUncaused(open);
+  return {
+    Open,
+    Caused: open.length - Open,
+    Services: open.filter(({ Kind }) => Kind === 'service').length,
+    Expected: countUncaused(Problems.filter(({ Expected }) => Expected)),
+    Severity: open[0]?.Severity ?? '',
+    UnhealthyInstances: Services.reduce((sum, { Healthy, Expected }) => sum + Expected - Healthy, 0),
+    Nodes,
+  };
+}
+
+/** A service is not counted in addition to a problem that causes its failure. */
+function countUncaused(problems: readonly CountedProblem[]): number {
+  const ids = new Set(problems.map(({ ID }) => ID));
+  return problems.filter(({ Causes }) => !Causes.some((id) => ids.has(id))).length;
+}
+
+export interface Notifications {
+  readonly Notified: readonly string[];
+  readonly Withheld: { readonly Reason: string; readonly Text: string } | null;
+  readonly AcknowledgedBy: string;
+}
+
+export function notificationsJson({ notified, withheld, acknowledgedBy }: ListedProblem): Notifications {
+  return {
+    Notified: notified,
+    Withheld: withheld && { Reason: withheld.reason, Text: withheld.text },
+    AcknowledgedBy: acknowledgedBy,
+  };
+}
+
+/** Who was notified, or why not. */
+export function notifiedText({ Notified, Withheld, AcknowledgedBy }: Notifications): string {
+  const reason = Withheld === null || Withheld.Reason === 'acknowledged' ? '' : Withheld.Text;
+  const parts =
+    Notified.length > 0
+      ? [`Notified ${Notified.join(', ')}`, reason]
+      : [`Not notified${reason && `: ${reason}`}`];
+  return [...parts, AcknowledgedBy && `acknowledged by ${AcknowledgedBy}`].filter(Boolean).join('; ');
+}

@@ -1,0 +1,113 @@
+/** The rows of `/v1/lists/…`, as the servers make them and the web page shows them. */
+import { z } from 'zod';
+
+const text = z.string();
+const count = z.int().nonnegative();
+const names = z.array(text).readonly();
+const texts = z.record(text, text);
+const maintenance = text.nullable().describe('The reason; null if it is not in maintenance.');
+
+export const listedCheck = z
+  .object({
+    Node: text,
+    NodeState: text,
+    NodeSince: text.describe("When the node got that state; '' if that is unknown."),
+    ID: text,
+    Name: text,
+    Type: text,
+    Notes: text,
+    ServiceID: text,
+    ServiceName: text,
+    Tags: names,
+    Labels: texts,
+    Status: text.describe('The last recorded one, also if the node has failed.'),
+    Since: text,
+    Output: text.describe('Of the last change of status.'),
+    Maintenance: maintenance,
+  })
+  .meta({ id: 'ListedCheck' });
+export type ListedCheck = Readonly<z.infer<typeof listedCheck>>;
+
+export const listedNode = z.object({
+  Name: text,
+  Address: text,
+  Meta: texts,
+  State: text,
+  Since: text.describe("When it got that state; '' if that is unknown."),
+  Status: text.describe('That of its worst check, or failed, missing, left or maintenance.'),
+  Maintenance: maintenance,
+  Services: names.describe('The first 100 names.'),
+  ServiceCount: count,
+});
+export type ListedNode = Readonly<z.infer<typeof listedNode>>;
+
+export const listedService = z.object({
+  Name: text,
+  Status: text.describe('`degraded` if some instances have failed and enough others are healthy.'),
+  Healthy: count,
+  Expected: count.describe('Includes the instances of hosts that were shut down and not retired.'),
+  Tags: names.describe('The first 20.'),
+  TagCount: count,
+});
+export type ListedService = Readonly<z.infer<typeof listedService>>;
+
+export const listedInstance = z.object({
+  Node: text,
+  NodeState: text,
+  ID: text,
+  Address: text.describe('With the port, if it has one.'),
+  Status: text,
+  Maintenance: maintenance,
+  HasOwnMaintenance: z.boolean().describe('False if only its node is in maintenance.'),
+  Checks: z.array(listedCheck).readonly().describe('The worst 20 of the instance and its node.'),
+  CheckCount: count,
+});
+export type ListedInstance = Readonly<z.infer<typeof listedInstance>>;
+
+const choices = z.object({ Values: names.describe('The first 300.'), Count: count });
+
+export const listSummary = z.object({
+  Total: count.describe('Rows that the token may read, before `q`, `status`, `tag` and `label`.'),
+  Statuses: z
+    .array(z.object({ Status: text, Count: count }))
+    .readonly()
+    .describe('Of these rows, the worst first.'),
+  Matching: count.describe('Rows that match, on all pages.'),
+  Groups: z
+    .array(z.object({ Name: text, Status: text, Passing: count, Count: count }))
+    .readonly()
+    .describe('With `group` and without `in-group`, they replace the rows.'),
+  GroupCount: count,
+  Choices: z
+    .object({ Tags: choices, Labels: choices, LabelKeys: choices })
+    .nullable()
+    .describe('With `choices`: the values for `tag`, `label` and `group`.'),
+});
+export type ListPage<Row> = Readonly<z.infer<typeof listSummary>> & { readonly Rows: readonly Row[] };
+
+export const problemCounts = z.object({
+  Open: count.describe('Problems that are not expected. A service does not count in addition to its cause.'),
+  Caused: count.describe('The services that are left out for this reason.'),
+  Services: count.describe('All services whose problem is not expected.'),
+  Expected: count.describe('As `Open`, of the expected problems.'),
+  Severity: text.describe("The worst of the open problems; '' without any."),
+  UnhealthyInstances: count,
+  Nodes: z.object({ Alive: count, Expected: count }),
+});
+export type ProblemCounts = Readonly<z.infer<typeof problemCounts>>;
+
+export const problemGroup = z.object({
+  Key: text,
+  Count: count,
+  Nodes: count,
+  Since: text.describe('Of its oldest problem.'),
+  SharedMeta: names.describe('`KEY=VALUE` that all its nodes have.'),
+  Services: names.describe('The first 8 of the affected services.'),
+  ServiceCount: count,
+  Notifications: z
+    .array(z.object({ Text: text, Count: count }))
+    .readonly()
+    .describe('Who was notified, or why not: the three most frequent answers.'),
+  Unacknowledged: count,
+});
+export type ProblemGroup = Readonly<z.infer<typeof problemGroup>>;

@@ -1,0 +1,128 @@
+/**
+ * Index of the event log in memory, so that histories and searches do not read the whole log. Each server extends it in the background,
+ * and a query adds only the newest events.
+ */
+import { isExpected } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
+import type { LeaderLossTime } from '../../proto/rpc.ts';
+import type { HealthEvent } from '../../proto/schema/event.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import { runSliced, type SliceClock } from '../../proto/slices/scheduler.ts';
+import { every } from '../../proto/tasks.ts';
+import { isRecord } from '../../proto/type-guards.ts';
+import type { PageLimits, StoredEvent } from './event-cache.ts';
+import { IndexColumns } from './index-columns.ts';
+import type { EventSource } from './subscription.ts';
+
+export type IndexSource = Pick<EventSource, 'logId' | 'first' | 'last' | 'read'>;
+
+const page: PageLimits = { limit: 1_000, bytesMax: 1024 * 1024 };
+/** 120 MB. Of a longer log, the oldest events are not indexed. */
+const eventsMaxDefault = 5_000_000;
+/** So short that the new events are usually still in memory. */
+const intervalMs = 10_000;
+/** Shorter periods without a leader are ignored: gossip needs longer to detect a failure. */
+const leaderlessMsMin = 10_000;
+/** Maximum number of stored periods without a leader; the oldest are removed first. */
+const leaderlessMax = 1_000;
+
+export class EventIndex {
+  readonly #source: IndexSource;
+  readonly #clock: SliceClock;
+  readonly #eventsMax: number;
+  #columns = new IndexColumns(1);
+  #logId = '';
+  /** `first` of the source when it was last read. */
+  #sourceFirst = 1;
+  #last = 0;
+  #leaderless: LeaderLossTime[] = [];
+  #working: Promise<void> | null = null;
+
+  constructor(source: IndexSource, clock: SliceClock, eventsMax = eventsMaxDefault) {
+    this.#source = source;
+    this.#clock = clock;
+    this.#eventsMax = eventsMax;
+  }
+
+  /** Replaced when the index is built again. */
+  get columns(): IndexColumns {
+    return this.#columns;
+  }
+
+  /** Last indexed offset. */
+  get last(): number {
+    return this.#last;
+  }
+
+  /** Periods without a leader, oldest first. */
+  get leaderLosses(): readonly LeaderLossTime[] {
+    return this.#leaderless;
+  }
+
+  /** Reads the log to its end, unless `signal` aborts. Simultaneous calls share the work. */
+  async catchUp(signal?: AbortSignal): Promise<void> {
+    this.#working ??= this.#readOn(signal).finally(() => {
+      this.#working = null;
+    });
+    return this.#working;
+  }
+
+  /** A background task. */
+  follow(clock: Clock, signal: AbortSignal): Promise<void> {
+    return every({ clock, signal, intervalMs }, () => this.catchUp(signal));
+  }
+
+  /** The stored events that follow `after`; `[]` if they have been trimmed in the meantime. */
+  async read(after: number, limits: PageLimits): Promise<readonly StoredEvent[]> {
+    try {
+      return await this.#source.read(after, limits);
+    } catch (error) {
+      if (isExpected(error, 'OFFSET_TRIMMED')) return [];
+      throw error;
+    }
+  }
+
+  /** Null when the event has been trimmed. */
+  async event(offset: number): Promise<HealthEvent | null> {
+    const [stored] = await this.read(offset - 1, { limit: 1, bytesMax: 1 });
+    return stored?.event ?? null;
+  }
+
+  async #readOn(signal: AbortSignal | undefined): Promise<void> {
+    const source = this.#source;
+    while (!signal?.aborted) {
+      // The log was replaced, or missing events were fetched.
+      if (source.logId !== this.#logId || source.first < this.#sourceFirst) this.#begin();
+      this.#sourceFirst = source.first;
+      this.#columns.trim(source.first, this.#eventsMax);
+      this.#last = Math.max(this.#last, source.first - 1);
+      if (this.#last >= source.last) return;
+      const events = await this.read(this.#last, page);
+      if (events.length === 0 && source.first <= this.#last + 1) return;
+      await runSliced(
+        this.#clock,
+        forEachSliced(events, ({ event }) => this.#take(event)),
+      );
+    }
+  }
+
+  #begin(): void {
+    this.#columns = new IndexColumns(this.#source.first);
+    this.#leaderless = [];
+    this.#logId = this.#source.logId;
+    this.#last = 0;
+  }
+
+  #take(event: HealthEvent): void {
+    this.#columns.add(event);
+    this.#last = event.Offset;
+    if (event.Kind === 'leader.elected') this.#noteElection(event);
+  }
+
+  #noteElection({ Evidence, Time }: HealthEvent): void {
+    if (!isRecord(Evidence) || typeof Evidence.LeaderlessSince !== 'string') return;
+    const [fromMs, toMs] = [Date.parse(Evidence.LeaderlessSince), Date.parse(Time)];
+    if (!(toMs - fromMs >= leaderlessMsMin)) return;
+    this.#leaderless = [...this.#leaderless, { fromMs, toMs }].slice(-leaderlessMax);
+  }
+}

@@ -1,0 +1,108 @@
+/** Finds the newest events that match, in the whole log. The index selects them, so only these are read from the disk. */
+import type { Access } from '../../proto/acl/access.ts';
+import { canReadEvent, canReadService } from '../../proto/acl/event-access.ts';
+import { compileEventFilter, compileNameFilter, everyEvent } from '../../proto/filter/event-filter.ts';
+import { TimeSlices } from '../../proto/filter/time-slices.ts';
+import { compileSearch } from '../../proto/filter/word-search.ts';
+import type { Clock } from '../../proto/host.ts';
+import type { EventSearch, FoundEvents } from '../../proto/rpc.ts';
+import { labelsOf } from '../../proto/schema/check-labels.ts';
+import type { HealthEvent } from '../../proto/schema/event.ts';
+import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { EventIndex } from './event-index.ts';
+import type { IndexColumns } from './index-columns.ts';
+
+/** The index has no outputs, so an expression or a text needs the events. One search examines at most so many, in so many reads. */
+const examinedMax = 10_000;
+const readsMax = 1_000;
+/** A read of the disk passes that many records anyway. */
+const readEvents = 64;
+const eventsPerStep = 1_024;
+
+export interface SearchPorts {
+  readonly index: EventIndex;
+  readonly clock: Clock;
+  catalog(): Catalog;
+}
+
+/** Throws BAD_REQUEST for an invalid filter. */
+export async function searchEvents(
+  { index, clock, catalog }: SearchPorts,
+  search: EventSearch,
+  access: Access,
+): Promise<Omit<FoundEvents, 'logId' | 'gaps'>> {
+  const { filter, text, limit } = search;
+  const hasExpression = compileEventFilter({ ...everyEvent, expression: filter.expression }, () => undefined);
+  const hasWords = compileSearch(text);
+  await index.catchUp();
+  const { columns, last: offset } = index;
+  const countMax = filter.expression === '' && text === '' ? limit : examinedMax;
+  const bounded = { ...search, before: Math.min(search.before ?? offset + 1, offset + 1) };
+  const offsets = await runSliced(clock, candidates(columns, bounded, catalog(), access, countMax + 1));
+  const events: FoundEvents['events'][number][] = [];
+  const slices = new TimeSlices(clock);
+  let examined = 0;
+  for await (const event of readAll(index, offsets.slice(0, countMax))) {
+    examined += 1;
+    if (event === undefined || !canReadEvent(access, event)) continue;
+    const checkName = checkNameOf(catalog(), event, access);
+    const { Node, Service, ServiceName, Check, Output, Kind } = event;
+    const texts = [Node, Service, ServiceName, Check, checkName, Output, Kind];
+    if (slices.run(() => hasExpression(event) && hasWords(texts))) events.push({ event, checkName });
+    if (events.length === limit) break;
+    await slices.next();
+  }
+  const before = examined < offsets.length ? offsets[examined - 1]! : 0;
+  const oldest = await index.event(before || columns.first);
+  const isWholeLog = before === 0 && columns.first === 1;
+  return { events, offset, before, since: isWholeLog ? '' : (oldest?.Time ?? '') };
+}
+
+/** Offsets of the readable events that match all of the filter but its expression, newest first. */
+function* candidates(
+  columns: IndexColumns,
+  { filter, after, before }: EventSearch & { readonly before: number },
+  catalog: Catalog,
+  access: Access,
+  countMax: number,
+): Work<number[]> {
+  const matches = compileNameFilter(
+    filter,
+    (node, id) => catalog.service(node, id),
+    (node, check) => labelsOf(catalog.check(node, check)),
+  );
+  const offsets: number[] = [];
+  let count = 0;
+  for (const event of filter.nodes.length === 1 ? columns.ofNode(filter.nodes[0]!) : columns.upTo(before)) {
+    if (event.Offset <= after || offsets.length === countMax) break;
+    if (event.Offset < before && matches(event) && canReadEvent(access, event)) offsets.push(event.Offset);
+    if (++count % eventsPerStep === 0) yield;
+  }
+  return offsets;
+}
+
+/** Yields the event of each of these descending offsets, or undefined if it has been trimmed. Ends early after `readsMax` reads. */
+async function* readAll(
+  index: EventIndex,
+  offsets: readonly number[],
+): AsyncGenerator<HealthEvent | undefined> {
+  for (let at = 0, reads = 0; at < offsets.length && reads < readsMax; reads++) {
+    const near = offsets.slice(at, at + readEvents).filter((offset) => offset > offsets[at]! - readEvents);
+    const stored = new Map<number, { readonly event: HealthEvent }>();
+    // One read ends at a gap, and at the first event that is in memory.
+    for (let after = near.at(-1)! - 1; after < near[0]!; ) {
+      const page = await index.read(after, { limit: near[0]! - after, bytesMax: 1024 * 1024 });
+      for (const each of page) stored.set(each.offset, each);
+      after = page.at(-1)?.offset ?? after + 1;
+    }
+    for (const offset of near) yield stored.get(offset)?.event;
+    at += near.length;
+  }
+}
+
+/** The id may now belong to a check of another service. */
+function checkNameOf(catalog: Catalog, { Node, Check }: HealthEvent, access: Access): string {
+  const row = catalog.check(Node, Check);
+  return row !== undefined && canReadService(access, row.serviceId, row.serviceName) ? row.name : '';
+}

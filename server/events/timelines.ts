@@ -1,0 +1,71 @@
+/** The status changes of a node and its checks, from the index of the event log. */
+import { filterSliced, forEachSliced } from '../../proto/slices/lists.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import type { IndexColumns, IndexedEvent } from './index-columns.ts';
+
+/** Status changes of one node or check, oldest first. There is at least one. */
+export class Timeline {
+  /** Status before the first known change. */
+  readonly before: string;
+  readonly offsets: number[] = [];
+  readonly timesMs: number[] = [];
+  /** The new status; '' when the node or check was removed. */
+  readonly statuses: string[] = [];
+  /** When the node or service of a check was removed, which removes the check without an event; null after a later change. */
+  removedMs: number | null = null;
+  /** Service of a check; '' for nodes and node checks. */
+  service = '';
+
+  constructor(before: string) {
+    this.before = before;
+  }
+
+  get last(): string {
+    return this.statuses.at(-1) ?? this.before;
+  }
+
+  add(offset: number, atMs: number, status: string): void {
+    this.offsets.push(offset);
+    this.timesMs.push(atMs);
+    this.statuses.push(status);
+    this.removedMs = null;
+  }
+}
+
+/** By check id; '' stands for the node itself. Those without a known change are missing. */
+export function* timelinesOf(
+  columns: IndexColumns,
+  node: string,
+  checks: readonly string[],
+): Work<Map<string, Timeline>> {
+  const wanted = new Set(checks);
+  const timelines = new Map<string, Timeline>();
+  const events = yield* filterSliced(columns.ofNode(node), ({ Check }) => Check === '' || wanted.has(Check));
+  yield* forEachSliced(events.reverse(), (event) => {
+    if (wanted.has(event.Check) && isStatusChange(event)) addChange(timelines, event);
+    noteRemoval(timelines, event);
+  });
+  return timelines;
+}
+
+function isStatusChange({ Kind, Check, From, To }: IndexedEvent): boolean {
+  return Check === '' ? Kind.startsWith('node.') && From !== To : Kind.startsWith('check.');
+}
+
+function addChange(timelines: Map<string, Timeline>, event: IndexedEvent): void {
+  const timeline = timelines.get(event.Check) ?? new Timeline(event.From);
+  timelines.set(event.Check, timeline);
+  // The check is registered again without a removal event: it was removed with its node or service.
+  if (event.From === '' && timeline.last !== '' && timeline.removedMs !== null)
+    timeline.add(event.Offset, timeline.removedMs, '');
+  timeline.add(event.Offset, event.atMs, event.To);
+  timeline.service = event.Service;
+}
+
+function noteRemoval(timelines: Map<string, Timeline>, { Kind, Service, atMs }: IndexedEvent): void {
+  const byNode = Kind === 'node.left' || Kind === 'node.reaped';
+  if (!byNode && Kind !== 'service.deregistered') return;
+  for (const [check, timeline] of timelines) {
+    if (check !== '' && (byNode || timeline.service === Service)) timeline.removedMs = atMs;
+  }
+}

@@ -1,0 +1,76 @@
+/** The list of services, with the numbers of their healthy instances. */
+import type { ListQuery } from '../../proto/rpc.ts';
+import type { ListedService, ListPage } from '../../proto/schema/lists.ts';
+import type { ProblemList } from '../../proto/schema/rpc/problems.ts';
+import { forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import { instancesIn, labelsOfInstance } from './catalog-lists.ts';
+import { type Host, instanceStatus } from './hosts.ts';
+import { byName, type List, pageOf, worstStatus } from './page.ts';
+
+const tagsMax = 20;
+
+class Service {
+  readonly name: string;
+  readonly tags = new Set<string>();
+  readonly labels = new Set<string>();
+  readonly statuses = new Set<string>();
+  /** Only the instances on nodes that the token may read. */
+  instances = 0;
+  healthy = 0;
+  expected = 0;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  /** One failed instance of fifty must not look like a service that is down. */
+  get status(): string {
+    const worst = worstStatus([...this.statuses]);
+    const isAbsent = this.healthy < this.expected && this.instances < this.expected;
+    if (!isAbsent && !['failed', 'critical', 'stale'].includes(worst)) return worst;
+    return this.healthy > 0 ? 'degraded' : 'critical';
+  }
+}
+
+/** `failing`: names of the services with too few healthy instances. */
+export function* listServices(
+  hosts: Iterable<Host>,
+  counts: ProblemList['services'],
+  failing: ReadonlySet<string>,
+  query: ListQuery,
+): Work<ListPage<ListedService>> {
+  const services = new Map<string, Service>();
+  const serviceOf = (name: string) => services.get(name) ?? services.set(name, new Service(name)).get(name)!;
+  const needsLabels = query.withChoices || query.text + query.label + query.group !== '';
+  yield* forEachSliced(instancesIn(hosts, query.service), (instance) => {
+    const service = serviceOf(instance.row.name);
+    const status = instanceStatus(instance.host, instance.row.id);
+    service.statuses.add(status);
+    service.instances += 1;
+    service.expected += 1;
+    if (status === 'passing' || status === 'warning') service.healthy += 1;
+    for (const tag of instance.row.tags) service.tags.add(tag);
+    if (needsLabels) for (const label of labelsOfInstance(instance)) service.labels.add(label);
+  });
+  // They also know hosts that were shut down, but not the service of the servers.
+  yield* forEachSliced(counts, ({ name, healthy, expected }) => {
+    if (query.service === '' || name === query.service) Object.assign(serviceOf(name), { healthy, expected });
+  });
+  const list: List<Service, ListedService> = {
+    statusOf: ({ name, status }) => (failing.has(name) ? 'critical' : status),
+    textsOf: ({ name }) => [name],
+    tagsOf: ({ tags }) => [...tags],
+    labelsOf: ({ labels }) => [...labels],
+    rowOf: (service) => ({
+      Name: service.name,
+      Status: list.statusOf(service),
+      Healthy: service.healthy,
+      Expected: service.expected,
+      Tags: [...service.tags].sort().slice(0, tagsMax),
+      TagCount: service.tags.size,
+    }),
+  };
+  const sorted = yield* sortSliced([...services.values()], (a, b) => byName(a.name, b.name));
+  return yield* pageOf(sorted, list, query);
+}

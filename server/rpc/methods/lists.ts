@@ -1,0 +1,68 @@
+/** Pages of lists. Any server answers for the catalog, so that the web page has data without a leader. */
+import { isExpectedProblem } from '../../../proto/problem-summary.ts';
+import type { PageQuery } from '../../../proto/rpc.ts';
+import { listRpc } from '../../../proto/schema/rpc/lists.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
+import { listChecks, listInstances, listNames, listNodes } from '../../lists/catalog-lists.ts';
+import { type Host, hostsOf } from '../../lists/hosts.ts';
+import { type NodeLookup, problemPage } from '../../lists/problem-list.ts';
+import { listServices } from '../../lists/service-list.ts';
+import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { readProblems, requireProblemRead } from './problems.ts';
+
+const anyServer = { access: 'filtered', runsOn: 'any', idempotency: 'read' } as const;
+
+export const listMethods = defineMethods(listRpc, {
+  'lists.checks': catalogList(listChecks),
+  'lists.instances': catalogList(listInstances),
+  'lists.nodes': catalogList(listNodes),
+  'lists.names': catalogList(listNames),
+  'lists.services': {
+    ...anyServer,
+    handle: async (query, request) => {
+      const hosts = hostsOf(request.consensus.fsm.state, query, request.caller.access());
+      const { problems, services } = await readProblems(request, ({ kind }) => kind === 'service');
+      const failing = problems.filter((each) => !isExpectedProblem(each)).map((each) => each.serviceName);
+      return runSliced(request.context.clock, listServices(hosts, services, new Set(failing), query));
+    },
+  },
+  'lists.problems': {
+    ...leaderRead,
+    access: 'filtered',
+    handle: async (query, request) => {
+      const access = request.caller.access();
+      requireProblemRead(access);
+      const { catalog } = request.consensus.fsm.state;
+      const nodeOf: NodeLookup = (node) => ({
+        meta: catalog.node(node)?.meta ?? null,
+        services: catalog
+          .servicesOf(node)
+          .map(({ name }) => name)
+          .filter((name) => access.allows('service:read', name)),
+      });
+      const list = await readProblems(request, (problem) => isAbout(problem, query));
+      return runSliced(request.context.clock, problemPage(list, nodeOf, query));
+    },
+  },
+});
+
+function catalogList<Query extends object, Answer>(
+  list: (hosts: Iterable<Host>, query: Query) => Work<Answer>,
+) {
+  return {
+    ...anyServer,
+    handle: (query: Query, { consensus, caller, context }: MethodRequest) => {
+      const hosts = hostsOf(consensus.fsm.state, { node: '', service: '', ...query }, caller.access());
+      return runSliced(context.clock, list(hosts, query));
+    },
+  };
+}
+
+function isAbout(problem: Problem, { node, service, check }: PageQuery): boolean {
+  return (
+    (node === '' || problem.node === node) &&
+    (service === '' || problem.serviceName === service) &&
+    (check === '' || problem.check === check)
+  );
+}

@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest';
+import { fullAccess } from '../../../proto/acl/access.ts';
+import { everyEvent } from '../../../proto/filter/event-filter.ts';
+import type { EventFilter, EventSearch } from '../../../proto/rpc.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { Catalog } from '../../../server/catalog/catalog.ts';
+import { EventIndex } from '../../../server/events/event-index.ts';
+import { searchEvents } from '../../../server/events/search.ts';
+import { realClock as clock } from '../../agent/http/real-clock.ts';
+import { syntheticLog, timeOf } from './synthetic-log.ts';
+
+async function indexed(last: number, fieldsOf: (offset: number) => Partial<HealthEvent>) {
+  const log = syntheticLog(last, fieldsOf);
+  const index = new EventIndex(log, clock);
+  await index.catchUp();
+  log.eventsRead = 0;
+  const search = async (filter: Partial<EventFilter>, more: Partial<EventSearch> = {}) => {
+    const query = {
+      filter: { ...everyEvent, ...filter },
+      text: '',
+      after: 0,
+      before: null,
+      limit: 10,
+      ...more,
+    };
+    const found = await searchEvents({ index, clock, catalog: () => new Catalog() }, query, fullAccess);
+    return { ...found, offsets: found.events.map(({ event }) => event.Offset) };
+  };
+  return { log, search };
+}
+
+test('a failure is found behind 120,000 newer events, without reading them', async () => {
+  const { log, search } = await indexed(120_007, (offset) => ({
+    Node: `web-${offset % 100}`,
+    ...(offset === 7 && { Kind: 'node.failed' }),
+  }));
+  for (const nodes of [['web-7'], []])
+    expect(await search({ nodes, kinds: ['node.failed'] })).toMatchObject({
+      offsets: [7],
+      before: 0,
+      since: '',
+    });
+  expect(log.eventsRead).toBeLessThan(10);
+  log.first = 50;
+  expect(await search({ nodes: ['web-7'], kinds: ['node.failed'] })).toMatchObject({
+    offsets: [],
+    since: timeOf(50),
+  });
+});
+
+test.each([[{ nodes: ['web-1'] }], [{ services: ['shop-1'] }], [{ expression: 'Node == "web-1"' }]])(
+  'the pages of %j have each event once, newest first',
+  async (filter) => {
+    const { search } = await indexed(9_000, (at) => ({ Node: `web-${at % 30}`, Service: `shop-${at % 30}` }));
+    const offsets: number[] = [];
+    let before: number | null = null;
+    do {
+      const found = await search(filter, { before, after: 31, limit: 70 });
+      offsets.push(...found.offsets);
+      before = found.before;
+    } while (before !== 0);
+    expect(offsets).toEqual(Array.from({ length: 298 }, (_, at) => 8_971 - at * 30));
+  },
+);
+
+test('a search for words examines a limited number of events, and says where to continue', async () => {
+  const { search } = await indexed(15_000, (offset) => ({
+    Output: offset === 3 ? 'Disk (sda) is FULL' : 'ok',
+  }));
+  const text = 'full (SDA)';
+  expect(await search({}, { text })).toMatchObject({ offsets: [], before: 5_001, since: timeOf(5_001) });
+  expect(await search({}, { text, before: 5_001 })).toMatchObject({ offsets: [3], before: 0 });
+});
+
+test('events that were appended since the last search are found', async () => {
+  const { log, search } = await indexed(5, () => ({ Node: 'web-1' }));
+  log.last = 7;
+  expect(await search({ nodes: ['web-1'] }, { after: 5 })).toMatchObject({ offsets: [7, 6], offset: 7 });
+});

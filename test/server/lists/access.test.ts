@@ -1,0 +1,55 @@
+/** Rows, counts, choices and searches show nothing of what a token may not read. */
+import { expect, test } from 'vitest';
+import { everyEvent } from '../../../proto/filter/event-filter.ts';
+import type { Rpc } from '../../../proto/rpc.ts';
+import { allButPayroll, readAll, readServices, startAclCluster } from '../reads/acl-cluster.ts';
+import { listQuery, problemQuery } from './queries.ts';
+
+const lists = ['lists.checks', 'lists.instances', 'lists.nodes', 'lists.services'] as const;
+const queries = [
+  { withChoices: true },
+  { service: 'payroll' },
+  { text: 'payroll' },
+  { named: 'instance-7', recorded: true },
+  { group: 'tag' },
+].map(listQuery);
+const search = { filter: everyEvent, text: '', after: 0, before: null, limit: 100 };
+
+function readEverything(rpc: Rpc): Promise<unknown[]> {
+  return Promise.all([
+    ...lists.flatMap((method) => queries.map((query) => rpc.call(method, query))),
+    rpc.call('lists.names', { fields: ['ServiceID', 'ServiceName', 'CheckID'], prefix: '', near: '' }),
+    rpc.call('lists.names', { fields: ['ServiceName'], prefix: '', near: 'payrol' }),
+    rpc.call('lists.problems', problemQuery({ grouped: true })),
+  ]);
+}
+
+test('the answers are the same with and without a service that the token may not read', async () => {
+  const { wait, createToken, deregister } = await startAclCluster();
+  const limited = await createToken('limited', allButPayroll);
+  const full = await createToken('full', readAll);
+  expect(JSON.stringify(await wait(readEverything(full)))).toContain('output of payroll');
+  const before = await wait(readEverything(limited));
+  expect(JSON.stringify(before)).toContain('output of shop');
+  expect(JSON.stringify(before)).not.toContain('payroll');
+  await deregister('instance-7');
+  expect(await wait(readEverything(limited))).toEqual(before);
+});
+
+test('a token without nodes gets the services, and not where they run', async () => {
+  const { wait, createToken } = await startAclCluster();
+  const text = JSON.stringify(await wait(readEverything(await createToken('services', readServices))));
+  expect(text).toContain('shop');
+  expect(text).not.toContain('db-1');
+});
+
+test('a search of the event log skips hidden events, and refuses a token that may read none', async () => {
+  const { rpc, wait, createToken } = await startAclCluster();
+  const limited = await createToken('limited', allButPayroll);
+  const text = JSON.stringify(await wait(limited.call('events.search', search)));
+  expect(text).toContain('output of shop');
+  expect(text).not.toContain('payroll');
+  const hidden = { ...search, filter: { ...everyEvent, services: ['payroll'] }, limit: 1 };
+  expect(await wait(limited.call('events.search', hidden))).toMatchObject({ events: [], before: 0 });
+  await expect(wait(rpc.call('events.search', search))).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+});

@@ -1,0 +1,151 @@
+import { expect, test } from 'vitest';
+import { fullAccess } from '../../../proto/acl/access.ts';
+import type { ListQuery, NameQuery } from '../../../proto/rpc.ts';
+import type { OwnCheck } from '../../../proto/schema/catalog.ts';
+import { runAtOnce, type Work } from '../../../proto/slices/scheduler.ts';
+import { listChecks, listInstances, listNames, listNodes } from '../../../server/lists/catalog-lists.ts';
+import { type Host, hostsOf } from '../../../server/lists/hosts.ts';
+import { listServices } from '../../../server/lists/service-list.ts';
+import { checkOf, FsmHarness, put, serviceOf } from '../fsm-harness.ts';
+import { listQuery } from './queries.ts';
+
+/** The nodes `web-0` to `web-9` in the racks `r0` and `r1`, each with `shop`, its check `http`, and the check `disk`. */
+function cluster() {
+  const harness = new FsmHarness();
+  const register = (n: number, ...checks: OwnCheck[]) => {
+    const name = `web-${n}`;
+    const node = { name, id: '', address: `10.0.0.${n}`, datacenter: 'dc1', taggedAddresses: null };
+    harness.commit({
+      kind: 'catalog.register',
+      v: 1,
+      node: { ...node, meta: { rack: `r${n % 2}` }, skipUpdate: false },
+      service: serviceOf('shop', { tags: [`v${n % 3}`] }),
+      checks: checks.map((check) => ({ ...check, node: name, serviceName: '', serviceTags: [] })),
+    });
+  };
+  const http = (status: string, output = '') => checkOf('http', { serviceId: 'shop', status, output });
+  const disk = checkOf('disk', { status: 'passing', definition: { Labels: { team: 'ops' } } });
+  for (let n = 0; n < 10; n++) register(n, http('passing'), disk);
+  register(7, http('critical', 'Connection refused'));
+  register(3, http('warning'));
+  const read = <Page>(list: (hosts: Iterable<Host>, query: ListQuery) => Work<Page>, fields = {}) => {
+    const query = listQuery(fields);
+    return runAtOnce(list(hostsOf(harness.fsm.state, query, fullAccess), query));
+  };
+  const checks = (fields: Partial<ListQuery>) =>
+    read(listChecks, fields).Rows.map(({ Node, ID }) => `${Node}/${ID}`);
+  return { harness, register, http, read, checks };
+}
+
+test('a page has the worst rows first, and the counts of the whole list', () => {
+  const { read, checks } = cluster();
+  expect(checks({ limit: 3 })).toEqual(['web-7/http', 'web-3/http', 'web-0/disk']);
+  expect(read(listChecks, { limit: 3, statuses: ['passing'] })).toMatchObject({
+    Total: 20,
+    Matching: 18,
+    Statuses: [
+      { Status: 'critical', Count: 1 },
+      { Status: 'warning', Count: 1 },
+      { Status: 'passing', Count: 18 },
+    ],
+  });
+  expect([0, 7, 14].flatMap((offset) => checks({ offset, limit: 7 }))).toEqual(checks({}));
+});
+
+test.each<[Partial<ListQuery>, string[]]>([
+  [{ text: 'REFUSED web' }, ['web-7/http']],
+  [{ text: '.*' }, []],
+  [{ node: 'web-1' }, ['web-1/disk', 'web-1/http']],
+  [{ tag: 'v2', label: 'rack=r0' }, ['web-2/http', 'web-8/http']],
+  [{ label: 'team=ops', text: 'web-4' }, ['web-4/disk']],
+  [{ named: 'shop', limit: 2 }, ['web-7/http', 'web-3/http']],
+  [{ group: 'team', inGroup: 'No team', node: 'web-1' }, ['web-1/http']],
+])('%j selects %j', (fields, rows) => {
+  expect(cluster().checks(fields)).toEqual(rows);
+});
+
+test('groups have their worst status and their counts', () => {
+  expect(cluster().read(listNodes, { group: 'rack' })).toMatchObject({
+    Rows: [],
+    Groups: [
+      { Name: 'rack=r1', Status: 'critical', Passing: 3, Count: 5 },
+      { Name: 'rack=r0', Status: 'passing', Passing: 5, Count: 5 },
+    ],
+  });
+});
+
+test('the choices do not depend on the filters', () => {
+  expect(cluster().read(servicesWithoutCounts, { withChoices: true, text: 'nothing' }).Choices).toEqual({
+    Tags: { Values: ['v0', 'v1', 'v2'], Count: 3 },
+    Labels: { Values: ['rack=r0', 'rack=r1'], Count: 2 },
+    LabelKeys: { Values: ['rack'], Count: 1 },
+  });
+});
+
+function servicesWithoutCounts(hosts: Iterable<Host>, query: ListQuery) {
+  return listServices(hosts, [], new Set(), query);
+}
+
+test('a cut output says so', () => {
+  expect(cluster().read(listChecks, { outputMax: 4 }).Rows[0]!.Output).toBe('Conn … (cut)');
+});
+
+test('a list is that of the moment at which it began', () => {
+  const { harness, register, http } = cluster();
+  const work = listChecks(hostsOf(harness.fsm.state, listQuery(), fullAccess), listQuery());
+  register(9, http('critical'));
+  expect(runAtOnce(work).Statuses[0]).toEqual({ Status: 'critical', Count: 1 });
+});
+
+test('the checks of a failed node do not count as passing', () => {
+  const { harness, read } = cluster();
+  harness.alive('db-1');
+  harness.journal('db-1', [put(1, checkOf('disk', { status: 'passing' }))]);
+  harness.failed('db-1');
+  expect(read(listNodes).Rows[0]).toMatchObject({ Name: 'db-1', Status: 'failed' });
+  expect(read(listChecks, { node: 'db-1' })).toMatchObject({
+    Statuses: [{ Status: 'failed', Count: 1 }],
+    Rows: [{ Status: 'passing', NodeState: 'failed' }],
+  });
+  expect(read(listChecks, { node: 'db-1', recorded: true }).Rows.map(({ ID }) => ID)).toEqual([
+    'serfHealth',
+    'disk',
+  ]);
+});
+
+test('a failure during maintenance has the reason for the maintenance', () => {
+  const { register, read } = cluster();
+  const fields = { serviceId: 'shop', status: 'critical', type: 'maintenance', notes: 'update' };
+  register(7, checkOf('_service_maintenance:shop', fields));
+  expect(read(listInstances, { node: 'web-7' }).Rows).toMatchObject([
+    { Status: 'maintenance', Maintenance: 'update', HasOwnMaintenance: true, CheckCount: 2 },
+  ]);
+  expect(read(listNodes, { node: 'web-7' }).Rows).toMatchObject([{ Status: 'critical', Maintenance: null }]);
+});
+
+test('services count the instances of hosts that were shut down, and are critical below min_passing', () => {
+  const { register, http, read } = cluster();
+  expect(read(servicesWithoutCounts).Rows).toMatchObject([{ Healthy: 9, Expected: 10, Status: 'degraded' }]);
+  for (const n of [3, 7]) register(n, http('passing'));
+  const counts = [
+    { name: 'shop', healthy: 10, expected: 11, stopped: 1 },
+    { name: 'wiki', healthy: 0, expected: 1, stopped: 1 },
+  ];
+  const rows = (...failing: string[]) =>
+    read((hosts, query) => listServices(hosts, counts, new Set(failing), query)).Rows;
+  expect(rows()).toMatchObject([
+    { Name: 'wiki', Healthy: 0, Expected: 1, Status: 'critical' },
+    { Name: 'shop', Healthy: 10, Expected: 11, Status: 'degraded' },
+  ]);
+  expect(rows('shop')[0]).toMatchObject({ Name: 'shop', Status: 'critical' });
+});
+
+test.each<[Partial<NameQuery>, string[]]>([
+  [{}, ['disk', 'http', 'shop']],
+  [{ prefix: 'h' }, ['http']],
+  [{ near: 'shpo' }, ['shop']],
+  [{ near: 'unknown' }, []],
+])('the names for %j are %j', (fields, names) => {
+  const query = { fields: ['CheckID', 'ServiceName'] as const, prefix: '', near: '', ...fields };
+  expect(cluster().read((hosts) => listNames(hosts, query))).toMatchObject({ names, total: 3 });
+});
