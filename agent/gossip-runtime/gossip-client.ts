@@ -156,6 +156,7 @@ class GossipClient implements GossipMembership {
   readonly local: Endpoint;
   readonly #thread: Thread;
   readonly #members = new Map<string, Member>();
+  #list: readonly Member[] | null = null;
   readonly #selfName: string;
   readonly #pendingCalls = new Map<number, PendingCall>();
   readonly #changeListeners = new Set<(change: MembershipChange) => void>();
@@ -195,7 +196,8 @@ class GossipClient implements GossipMembership {
   }
 
   members(): readonly Member[] {
-    return [...this.#members.values()];
+    this.#list ??= [...this.#members.values()];
+    return this.#list;
   }
 
   self(): Member {
@@ -304,12 +306,14 @@ class GossipClient implements GossipMembership {
 
   #onMember(member: Member): void {
     this.#members.set(member.name, member);
+    this.#list = null;
     if (member.state === 'suspect') for (const listener of this.#suspectListeners) listener(member);
   }
 
   #onChange(change: MembershipChange): void {
     if (change.kind === 'reaped') this.#members.delete(change.member.name);
     else this.#members.set(change.member.name, change.member);
+    this.#list = null;
     for (const listener of this.#changeListeners) listener(change);
   }
 

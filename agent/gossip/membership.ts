@@ -63,6 +63,7 @@ export interface QueryResult {
 }
 
 export interface Membership {
+  /** A list never changes, so what follows from it can be cached. The same one is returned until a member changes. */
   members(): readonly Member[];
   member(name: string): Member | undefined;
   self(): Member;

@@ -17,13 +17,12 @@ export function assignedServer(
   node: string,
 ): string | undefined {
   const servers = knownServers(membership, datacenter).map(({ name }) => name);
-  const clients = membership
-    .members()
-    .filter(
-      (member) => isReachable(member) && member.tags.dc === datacenter && !servers.includes(member.name),
-    )
-    .map(({ name }) => name);
-  if (servers.length === 0 || clients.length > limitedClientsMax) return byPreference(servers, node)[0];
+  if (servers.length === 0) return undefined;
+  const clients: string[] = [];
+  for (const member of membership.members()) {
+    if (!isReachable(member) || member.tags.dc !== datacenter || servers.includes(member.name)) continue;
+    if (clients.push(member.name) > limitedClientsMax) return byPreference(servers, node)[0];
+  }
   const share = Math.floor(clients.length / servers.length);
   const counts = new Map(servers.map((server) => [server, 0]));
   for (const client of clients.sort()) {

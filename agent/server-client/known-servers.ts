@@ -1,7 +1,7 @@
 /** The last known servers, on disk: after a restart the agent can connect before gossip has found a server. */
 import { isDeepStrictEqual } from 'node:util';
 import { isReachable } from '../../proto/schema/member-report.ts';
-import type { Membership } from '../gossip/membership.ts';
+import type { Member, Membership } from '../gossip/membership.ts';
 import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
 import type { StoredValue } from '../local/registrations.ts';
 import type { KnownServer } from './server-pool.ts';
@@ -46,9 +46,15 @@ export class SavedServers {
   }
 }
 
+/** By list of members. Each agent looks for servers every second, among thousands of members. */
+const serversIn = new WeakMap<readonly Member[], readonly Member[]>();
+
 /** Reachable servers in the datacenter. */
 export function knownServers(membership: Pick<Membership, 'members'>, datacenter: string): KnownServer[] {
-  return membership.members().flatMap((member) => {
+  const members = membership.members();
+  const servers = serversIn.get(members) ?? members.filter(({ tags }) => tags.rc_port !== undefined);
+  serversIn.set(members, servers);
+  return servers.flatMap((member) => {
     const server =
       isReachable(member) && member.tags.dc === datacenter ? serverAddressFromTags(member) : null;
     return server === null ? [] : [{ nodeId: member.tags.id ?? '', name: member.name, address: server.rpc }];

@@ -19,6 +19,8 @@ export class DeferredGossipView implements GossipView {
   readonly #stallListeners = new Set<(node: string) => void>();
   /** By the name of a member. */
   readonly #checkHints = new Map<string, CheckHint>();
+  /** The leader asks many times a second. */
+  #list: { readonly from: readonly Member[]; readonly list: readonly GossipMember[] } | null = null;
 
   constructor(random: Pick<Random, 'unit'>) {
     this.#random = random;
@@ -35,8 +37,10 @@ export class DeferredGossipView implements GossipView {
     });
     membership.onUserEvent((event) => {
       const change = event.name === checkEventName ? decodeCheckEvent(event.payload) : undefined;
-      if (change !== undefined && membership.member(change.node) !== undefined)
+      if (change !== undefined && membership.member(change.node) !== undefined) {
         this.#checkHints.set(change.node, { check: change.check, to: change.to });
+        this.#list = null;
+      }
       const stall = decodeStallEvent(event);
       if (stall?.kind === 'stalled') for (const listener of this.#stallListeners) listener(stall.node);
     });
@@ -44,7 +48,11 @@ export class DeferredGossipView implements GossipView {
 
   members(): readonly GossipMember[] {
     const members = this.#membership?.members() ?? [];
-    return members.map((member) => ({ ...seen(member), checkHint: this.#checkHints.get(member.name) }));
+    if (this.#list?.from !== members) {
+      const list = members.map((member) => seen(member, this.#checkHints.get(member.name)));
+      this.#list = { from: members, list };
+    }
+    return this.#list.list;
   }
 
   member(name: string): GossipMember | undefined {
@@ -77,7 +85,7 @@ export class DeferredGossipView implements GossipView {
   }
 }
 
-function seen(member: Member): GossipMember {
+function seen(member: Member, checkHint?: CheckHint): GossipMember {
   const { name, tags, address, state, incarnation, sinceMs } = member;
   // A service manager may restart the agent before any probe has failed.
   const isExiting = tags.rc_exit !== undefined && isReachable(member);
@@ -91,6 +99,7 @@ function seen(member: Member): GossipMember {
     datacenter: tags.dc ?? '',
     state: isExiting ? 'failed' : state,
     exitReason: tags.rc_exit,
+    checkHint,
     incarnation,
     // Gossip has no time for a change of tags, so the exit counts as happening now.
     sinceMs: isExiting ? Number.MAX_SAFE_INTEGER : sinceMs,

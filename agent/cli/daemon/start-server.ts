@@ -136,7 +136,7 @@ function raftStatus(server: Server): Readonly<Record<string, unknown>> {
   if (consensus === null) return { state: 'None' };
   const { raftNode, events, fsm, identity } = consensus;
   const { role, term, leader, commit, applied, lastIndex, membership } = raftNode.status();
-  const nameOf = (id: string) => fsm.state.catalog.nodes().find((node) => node.id === id)?.name ?? id;
+  const nameOf = (id: string) => fsm.state.catalog.nodeById(id)?.name ?? id;
   return {
     state: role.replace(/^./, (letter) => letter.toUpperCase()),
     term,

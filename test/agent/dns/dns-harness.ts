@@ -66,7 +66,7 @@ export class DnsHarness {
       random: new SeededRandom('dns'),
       rpc: rpc as unknown as Rpc,
       membership: {
-        members: () => this.members,
+        members: () => [...this.members],
         member: (name) => this.members.find((member) => member.name === name),
       },
       config: () => this.#config,

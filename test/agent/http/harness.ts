@@ -202,7 +202,7 @@ function fakeMembership(
 ): Membership {
   let ltime = 0;
   return {
-    members: () => members,
+    members: () => [...members],
     member: (name) => members.find((member) => member.name === name),
     self: () => members[0]!,
     onChange: () => () => {},

@@ -13,7 +13,15 @@ const failingHttpShare = 0.01;
 /** Three services with three checks each. With `serfHealth`, a node has ten checks. */
 export function clientConfig(interval: string): object {
   const checks = [
-    { id: 'http', name: 'http', http: 'http://127.0.0.1/', interval, recovery_interval: '1s' },
+    // The timeout is long because a thousand agents and their service share one thread.
+    {
+      id: 'http',
+      name: 'http',
+      http: 'http://127.0.0.1/',
+      interval,
+      timeout: '50s',
+      recovery_interval: '1s',
+    },
     ...Array.from({ length: ttlChecks }, (_, at) => ({
       id: `ttl-${at}`,
       name: `ttl-${at}`,

@@ -1,6 +1,7 @@
 /** Three servers and many client agents in five processes, and the member list that replaces their gossip. */
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
+import { getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { suspicionMinMs } from '../../../agent/gossip/formulas.ts';
@@ -58,6 +59,8 @@ export class Fleet {
   /** Resolves when there is a leader. */
   async start(): Promise<void> {
     await Promise.all([...this.servers, ...this.clients].map((each) => each.start()));
+    // In production, a server does not wait for a core because thousands of agents are busy.
+    for (const { pid } of this.clients) setPriority(pid, Math.min(19, getPriority() + 5));
     for (const server of this.servers) server.send({ kind: 'start-server' });
     await this.leader();
   }
