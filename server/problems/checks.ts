@@ -131,7 +131,7 @@ function afterRemoval({ state }: ProblemChange, row: ProblemRow, at: Moment): Pr
   if (row.subject.service === '' || !isFailing(row) || !isStarting(counted(row, at.elapsedMs))) return row;
   const { node, serviceName, checkName } = row.subject;
   if (state.problems.get('')?.get(serviceName)?.ended === null) return row;
-  const failedStarts = [...newestRows(state)].filter(
+  const failedStarts = newestRows(state).filter(
     ({ subject, start, paused, ended }) =>
       start !== null &&
       (paused === 'deregistered' || ended?.status === '') &&

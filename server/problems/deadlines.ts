@@ -49,7 +49,7 @@ function missingNodes({ absentNodes }: ProblemsState, elapsedMs: number): Absent
 
 /** A service that lost its instances in a shutdown keeps its problem as long as they keep theirs. */
 function removedRows(state: ProblemsState, elapsedMs: number): ProblemRow[] {
-  const open = [...newestRows(state)].filter(({ ended }) => ended === null);
+  const open = newestRows(state).filter(({ ended }) => ended === null);
   const expired = open.filter((row) => isExpired(row, elapsedMs));
   if (expired.length === 0) return [];
   const staying = new Set(

@@ -17,8 +17,11 @@ export function listProblems(
   const toWallMs = state.events.timeMs - state.elapsedMs;
   const problems = [...state.earlierProblems.values(), ...newestRows(state)].map((row) => {
     if (isFailing(row)) return problemOf(counted(row, elapsedMs), toWallMs);
-    if (!unchanging.has(row)) unchanging.set(row, problemOf(row, toWallMs));
-    return unchanging.get(row)!;
+    const known = unchanging.get(row);
+    if (known !== undefined) return known;
+    const problem = problemOf(row, toWallMs);
+    unchanging.set(row, problem);
+    return problem;
   });
   return [
     ...problems,

@@ -93,8 +93,10 @@ export function rowsOf({ problems }: ProblemsState, node: string): ProblemRow[] 
   return [...(problems.get(node)?.values() ?? [])];
 }
 
-export function* newestRows({ problems }: ProblemsState): Generator<ProblemRow> {
-  for (const rows of problems.values()) yield* rows.values();
+export function newestRows({ problems }: ProblemsState): ProblemRow[] {
+  const all: ProblemRow[] = [];
+  for (const rows of problems.values()) for (const row of rows.values()) all.push(row);
+  return all;
 }
 
 /** Where `problems` has the row of a subject. */

@@ -168,8 +168,9 @@ function newOutages(pass: Pass, open: readonly Incident[]): string[] {
   );
   if (unknown.length === 0) return [];
   // Nothing is urgent about it, so it waits for the final number.
-  const isGrowing = [...pass.newest.values()].some(
-    ({ sinceMs }) => !pass.hasReached(now.elapsedMs + sinceMs + burstMs - now.wallMs),
+  const isGrowing = pass.input.problems.some(
+    ({ kind, sinceMs }) =>
+      kind !== 'server' && !pass.hasReached(now.elapsedMs + sinceMs + burstMs - now.wallMs),
   );
   return isGrowing ? [] : unknown.map(({ scope }) => scope);
 }

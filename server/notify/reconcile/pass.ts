@@ -17,7 +17,7 @@ export class Pass {
   readonly input: ReconcileInput;
   readonly now: Now;
   readonly before: Notified;
-  /** By id, oldest first. */
+  /** By id, oldest first. Without the ended ones that nothing refers to. */
   readonly problems: ReadonlyMap<string, Problem>;
   /** By key: the open problem, or else the last one. */
   readonly newest = new Map<string, Problem>();
@@ -39,7 +39,8 @@ export class Pass {
     const kept = [...before.progress.values()].flatMap(({ ended }) => ended ?? []);
     // `server/self-monitoring` sends the warnings about servers, because they must not depend on this code.
     const all = [...kept, ...input.problems].filter(({ kind }) => kind !== 'server');
-    this.problems = new Map(all.sort((a, b) => a.offset - b.offset).map((each) => [each.id, each]));
+    const relevant = relevantProblems(all, input, before).sort((a, b) => a.offset - b.offset);
+    this.problems = new Map(relevant.map((each) => [each.id, each]));
     for (const problem of this.problems.values()) {
       if (this.newest.get(problem.key)?.ended !== null) this.newest.set(problem.key, problem);
     }
@@ -114,6 +115,23 @@ export class Pass {
     this.flap.set(name, flap);
     return flap.flapping;
   }
+}
+
+/** In a large cluster, nearly all problems have ended and were dealt with. Sorting and indexing them would be most of the work. */
+function relevantProblems(
+  all: readonly Problem[],
+  { previous }: ReconcileInput,
+  before: Notified,
+): Problem[] {
+  const members = [...before.incident.values()].flatMap((incident) => incident.members);
+  const ids = new Set([...before.progress.keys(), ...members.map(({ problem }) => problem)]);
+  const keys = new Set(members.map(({ key }) => key));
+  for (const { id, key, causes, ended, severityOffset } of all) {
+    if (ended !== null && severityOffset <= previous.offset && !ids.has(id)) continue;
+    keys.add(key);
+    for (const cause of causes) keys.add(cause);
+  }
+  return all.filter(({ key }) => keys.has(key));
 }
 
 function isFailedStart({ kind, isStarting, paused, ended }: Problem): boolean {
