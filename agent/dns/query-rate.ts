@@ -24,4 +24,9 @@ export class QueryRate {
     }
     return nowMs < this.#frequentUntilMs;
   }
+
+  /** As `add`, without counting. */
+  get isFrequent(): boolean {
+    return this.#clock.nowMs() < this.#frequentUntilMs;
+  }
 }

@@ -3,6 +3,7 @@ import { LRUCache } from 'lru-cache';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import { startRead } from '../../proto/slices/scheduler.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { Membership } from '../gossip/membership.ts';
 import { knownServers } from '../server-client/known-servers.ts';
@@ -46,6 +47,8 @@ export interface DnsContext {
 const tcpBytesMax = 65_535;
 /** Queries that wait for servers or recursors. Further ones get SERVFAIL, so that a flood needs no memory. */
 const pendingMax = 1_000;
+/** Answers for this many instances are made in slices. */
+const manyInstances = 100;
 const nameServersMax = 3;
 /** CNAME records in a row that are followed in the catalog. They may form a loop. */
 const aliasesMax = 3;
@@ -156,7 +159,9 @@ export class Responder {
     const domain = this.#domainOf(name);
     if (domain !== undefined) {
       const reply = await this.#lookUp({ name, type: query.type, aliases: 0 }, domain);
-      return this.#prepare(packet, transport, reply, this.#write(query, transport, domain, reply));
+      const write = () =>
+        this.#prepare(packet, transport, reply, this.#write(query, transport, domain, reply));
+      return this.#inSlice(reply.answers, write);
     }
     const address = addressOfPointer(labels);
     if (address !== null && (query.type === 'PTR' || query.type === 'ANY')) {
@@ -231,24 +236,41 @@ export class Responder {
       case 'service': {
         const ttl = serviceTtl(dns.serviceTtl, lookup.service);
         const read = await this.#catalog.service(lookup.service);
-        const { lease } = read;
-        // As in Consul, an instance that has this name as its address gets the address of its node.
-        const instances = this.#instances(read, lookup.tag).map((instance) =>
-          instance.address === query.name ? { ...instance, address: '' } : instance,
+        return this.#inSlice(read.items, () =>
+          this.#serviceReply(read, lookup.tag, domain, { ...options, ttl }),
         );
-        if (instances.length === 0 && read.isUnconfirmed) throw new ExpectedError('NO_SERVERS');
-        if (instances.length === 0) return { ...nameError, lease };
-        if (query.type === 'SRV') {
-          const weightFactor = weightFactorOf(instances);
-          const suffix = `${datacenter}.${domain}`;
-          const srv = { ...options, ttl, suffix, weightFactor };
-          return { ...noRecords, lease, answers: instances.map((instance) => srvRecords(instance, srv)) };
-        }
-        const isRandom = dns.aRecordLimit > 0 && instances.length > dns.aRecordLimit;
-        const addresses = await this.#serviceAddresses(instances, { ...options, ttl });
-        return replyWith(addresses, isRandom ? undefined : lease);
       }
     }
+  }
+
+  /** Hundreds of queries can wait for the same read, and then continue in the same turn. Rejects with TOO_MANY_READS. */
+  #inSlice<Result>(items: readonly unknown[], work: () => Result): Result | Promise<Awaited<Result>> {
+    return items.length < manyInstances ? work() : startRead(this.#context.clock, work);
+  }
+
+  async #serviceReply(
+    read: Read<Instance>,
+    tag: string,
+    domain: string,
+    options: LookupOptions,
+  ): Promise<Reply> {
+    const { dns, datacenter } = this.#context.config();
+    const { lease } = read;
+    // As in Consul, an instance that has this name as its address gets the address of its node.
+    const instances = this.#instances(read, tag).map((instance) =>
+      instance.address === options.name ? { ...instance, address: '' } : instance,
+    );
+    if (instances.length === 0 && read.isUnconfirmed) throw new ExpectedError('NO_SERVERS');
+    if (instances.length === 0) return { ...nameError, lease };
+    if (options.type === 'SRV') {
+      const weightFactor = weightFactorOf(instances);
+      const suffix = `${datacenter}.${domain}`;
+      const srv = { ...options, suffix, weightFactor };
+      return { ...noRecords, lease, answers: instances.map((instance) => srvRecords(instance, srv)) };
+    }
+    const isRandom = dns.aRecordLimit > 0 && instances.length > dns.aRecordLimit;
+    const addresses = await this.#serviceAddresses(instances, options);
+    return replyWith(addresses, isRandom ? undefined : lease);
   }
 
   async #serviceAddresses(instances: readonly Instance[], options: LookupOptions): Promise<DnsRecord[]> {

@@ -106,10 +106,14 @@ export class ResultCache {
   reuse(lease: Lease): boolean {
     const nowMs = this.#options.clock.nowMs();
     if (!this.#rate.add() || nowMs >= lease.untilMs) return false;
+    this.#keepRenewing(lease, nowMs);
+    return true;
+  }
+
+  #keepRenewing(lease: Lease, nowMs: number): void {
     lease.usedMs = nowMs;
     if (this.#inUse.size < renewedMax) this.#inUse.add(lease);
     if (!this.#isRenewing) void this.#renew();
-    return true;
   }
 
   #entry<Item>(key: string): Entry<Item> | undefined {
@@ -152,7 +156,11 @@ export class ResultCache {
     const lease = isSame
       ? cached.lease
       : { query, epoch, index, rights, untilMs: 0, usedMs: 0, confirmedMs: 0 };
+    const isRepeated = cached !== undefined && sentMs - cached.lease.confirmedMs <= inUseMs;
     this.#confirm(lease, sentMs, answer);
+    // Among thousands of names, the next query for this one may come after its lease has ended.
+    if (isRepeated && this.#rate.isFrequent && this.#options.settings().allowStale && lease.untilMs > sentMs)
+      this.#keepRenewing(lease, sentMs);
     this.#results.delete(key);
     this.#emptyResults.delete(key);
     (items.length > 0 ? this.#results : this.#emptyResults).set(key, {

@@ -34,6 +34,14 @@ test('frequent queries need no reads, and show a failure after 200 ms', async ()
   expect(dns.queries).toHaveLength(1);
 });
 
+test('frequent queries for many names need no reads, although each name is asked only once a second', async () => {
+  const { dns, run } = await startBusy({}, (count) => `other-${count % 200}.service.consul`);
+  await run(2_000);
+  dns.queries.length = 0;
+  await run(2_000);
+  expect(dns.queries).toEqual([]);
+});
+
 test('when queries become rare, renewals end and each query asks a server', async () => {
   const { dns } = await startBusy();
   await dns.clock.settleFor(3_000);
