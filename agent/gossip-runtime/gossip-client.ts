@@ -165,6 +165,7 @@ class GossipClient implements GossipMembership {
   readonly #queryListeners = new Set<QueryListener>();
   readonly #suspectListeners = new Set<(member: Member) => void>();
   #ring: GossipKeys;
+  #coordinates: Promise<ReadonlyMap<string, Coordinate>> | null = null;
   #calls = 0;
   #stopping: Promise<void> | null = null;
 
@@ -265,7 +266,11 @@ class GossipClient implements GossipMembership {
   }
 
   coordinates(): Promise<ReadonlyMap<string, Coordinate>> {
-    return this.#call('coordinates', {});
+    // Copying those of 5,000 members from the gossip thread takes milliseconds, so requests at the same time share one copy.
+    this.#coordinates ??= this.#call('coordinates', {}).finally(() => {
+      this.#coordinates = null;
+    });
+    return this.#coordinates;
   }
 
   stats(): Promise<Readonly<Record<string, number>>> {

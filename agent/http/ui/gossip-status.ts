@@ -4,6 +4,8 @@
  */
 
 import type { Access } from '../../../proto/acl/access.ts';
+import type { Coordinate } from '../../../proto/gossip/serf/coordinate.ts';
+import { startRead } from '../../../proto/slices/scheduler.ts';
 import { estimate } from '../../gossip/serf/coordinate-distance.ts';
 import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -16,13 +18,22 @@ const schemas = () => import('./gossip-status-schemas.ts');
 export const gossipStatusRoutes = defineRoutes(schemas, {
   'GET /v1/status/gossip': {
     access: { filtered: ['node:read'] },
-    handler: async ({ access }, context) => json(await gossipStatus(access, context)),
+    handler: async ({ access }, context) => {
+      const { clock, membership } = context;
+      const [coordinates, stats] = await Promise.all([membership.coordinates(), membership.stats()]);
+      return json(
+        await startRead(clock, () => gossipStatus(access, context, coordinates, stats.health_score ?? 0)),
+      );
+    },
   },
 });
 
-async function gossipStatus(access: Access, { facts, membership }: RouteContext): Promise<GossipStatus> {
-  const coordinates = await membership.coordinates();
-  const stats = await membership.stats();
+function gossipStatus(
+  access: Access,
+  { facts, membership }: RouteContext,
+  coordinates: ReadonlyMap<string, Coordinate>,
+  healthScore: number,
+): GossipStatus {
   const own = coordinates.get(facts.node);
   const readable = membership.members().filter(({ name }) => access.allows('node:read', name));
   const members = readable.map(({ name, state, sinceMs }) => {
@@ -38,7 +49,7 @@ async function gossipStatus(access: Access, { facts, membership }: RouteContext)
     Agent: access.allows('node:read', facts.node) ? facts.node : '',
     Counts: counts,
     /** memberlist's health score of this agent: 0 is healthy. With a higher one, it waits longer before it suspects others. */
-    HealthScore: stats.health_score ?? 0,
+    HealthScore: healthScore,
     Members: sorted.slice(0, membersMax).map(({ name, state, sinceMs, rttMs }) => ({
       Name: name,
       State: state,
