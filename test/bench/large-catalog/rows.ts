@@ -31,6 +31,7 @@ const otherReads = [
   '/v1/events?after=0&limit=1000',
   '/v1/catalog/nodes?pretty&near=_agent',
   '/metrics',
+  '/v1/events/history/service/large',
 ];
 
 /** Those with many agents come last, because the agents stay. */
@@ -119,8 +120,11 @@ async function dnsRate(run: Run, count: number, nameOf: (at: number) => string, 
   const load = { port: run.cluster.clients[0]!.dnsPort, names, code, durationMs: run.durationMs };
   await duringChanges(run, async () => {
     await runDnsLoad(load);
-    const { perSecond, wrong } = await runDnsLoad(load);
+    const measuring = runDnsLoad(load);
+    const { usedMs } = await cpuDuring([...run.cluster.servers, ...run.cluster.clients], () => measuring);
+    const { perSecond, wrong } = await measuring;
     run.report('queries a second', perSecond);
+    run.report('CPU per query with that of the changes, ms', usedMs / ((perSecond * run.durationMs) / 1_000));
     if (wrong > 0) run.report('other response codes', wrong);
   });
 }
