@@ -46,7 +46,6 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   'dns-packet': /^agent\/dns\//,
   nodemailer: /^server\/notify\/receivers\//,
   ws: /^agent\/http\//,
-  'prom-client': /^agent\/http\//,
 };
 
 const cores = /^(agent\/gossip|server\/raft)\//;

@@ -2,7 +2,9 @@
  * `/metrics`: text for Prometheus. `/v1/agent/metrics`: the same metrics in Consul's form, or with `format=prometheus` as text.
  */
 import { lazyImport } from '../../../proto/lazy-import.ts';
+import { runSliced, runStep } from '../../../proto/slices/scheduler.ts';
 import type { Metric, MetricValue } from '../metrics/metric.ts';
+import { prometheusText, prometheusType } from '../metrics/prometheus-text.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -13,7 +15,7 @@ const schemas = () => import('./metrics-schemas.ts');
 export const metricRoutes = defineRoutes(schemas, {
   'GET /metrics': {
     access: 'agent:read',
-    handler: async (request, context) => prometheusText(await readableMetrics(request, context)),
+    handler: async (request, context) => textOf(await readableMetrics(request, context), context),
   },
   'GET /v1/agent/metrics': { access: 'agent:read', handler: metrics },
 });
@@ -21,7 +23,6 @@ export const metricRoutes = defineRoutes(schemas, {
 /** Most agents never get such a request. */
 const agentPart = lazyImport(() => import('../metrics/agent-metrics.ts'));
 const clusterPart = lazyImport(() => import('../metrics/cluster-metrics.ts'));
-const promClient = lazyImport(() => import('prom-client'));
 
 async function readableMetrics({ access }: ApiRequest, context: RouteContext): Promise<Metric[]> {
   const [{ agentMetrics }, { clusterMetrics }] = await Promise.all([agentPart(), clusterPart()]);
@@ -32,7 +33,9 @@ async function readableMetrics({ access }: ApiRequest, context: RouteContext): P
   const isReadable = ({ labels: { node, service } }: MetricValue) =>
     (!node || node === context.facts.node || access.allows('node:read', node)) &&
     (!service || access.allows('service:read', service));
-  return all.map((metric) => ({ ...metric, values: metric.values.filter(isReadable) }));
+  return runStep(context.clock, () =>
+    all.map((metric) => ({ ...metric, values: metric.values.filter(isReadable) })),
+  );
 }
 
 async function metrics(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiMetrics>> {
@@ -40,9 +43,12 @@ async function metrics(request: ApiRequest, context: RouteContext): Promise<ApiR
   const isPrometheus =
     request.get('format') === 'prometheus' ||
     /openmetrics|text\/plain; ?version=/.test(request.header('accept'));
-  if (isPrometheus) return prometheusText(found);
-  const Gauges = found.flatMap(({ name, values }) =>
-    values.map(({ labels, value }) => ({ Name: name.replaceAll('_', '.'), Value: value, Labels: labels })),
+  if (isPrometheus) return textOf(found, context);
+  const Gauges = await runStep(context.clock, () =>
+    found.flatMap(({ name, values }) => {
+      const Name = name.replaceAll('_', '.');
+      return values.map(({ labels, value }) => ({ Name, Value: value, Labels: labels }));
+    }),
   );
   // In the format of Go.
   const [date, time] = new Date(context.clock.wallMs()).toISOString().split(/[T.]/);
@@ -50,20 +56,6 @@ async function metrics(request: ApiRequest, context: RouteContext): Promise<ApiR
   return json({ Timestamp, Gauges, Points: [], Counters: [], Samples: [] });
 }
 
-async function prometheusText(metrics: readonly Metric[]): Promise<ApiResponse> {
-  const { Counter, Gauge, Registry } = await promClient();
-  const registry = new Registry();
-  for (const { name, help, type, values } of metrics) {
-    // prom-client prints 0 for a metric without values.
-    if (values.length === 0) continue;
-    const options = { name, help, labelNames: Object.keys(values[0]!.labels), registers: [registry] };
-    if (type === 'counter') {
-      const counter = new Counter(options);
-      for (const { labels, value } of values) counter.inc(labels, value);
-    } else {
-      const gauge = new Gauge(options);
-      for (const { labels, value } of values) gauge.set(labels, value);
-    }
-  }
-  return text(200, await registry.metrics(), { 'Content-Type': registry.contentType });
+async function textOf(metrics: readonly Metric[], { clock }: RouteContext): Promise<ApiResponse> {
+  return text(200, await runSliced(clock, prometheusText(metrics)), { 'Content-Type': prometheusType });
 }
