@@ -118,6 +118,8 @@ export class Views<Rows extends object> {
 
   #replace(before: Rows, keys: readonly string[], added: Rows): Rows {
     const { rows, removed } = this.#format.replace(before, keys, added);
+    // Most changes are outside a filtered result. With the same rows, its response is not encoded again.
+    if (removed.length === 0 && this.#format.count(added) === 0) return before;
     const bytes = this.#bytes.get(before);
     if (bytes !== undefined)
       this.#bytes.set(rows, bytes + bytesOf(this.#format.list(added)) - bytesOf(removed));

@@ -36,6 +36,8 @@ export class CatalogReader {
   readonly #table: TableReader<'catalog'>;
   readonly #responses: ResponseCache;
   readonly #largeBodies: Admission;
+  /** A view keeps its rows while only its index rises. */
+  readonly #firstIndexes = new WeakMap<CatalogRows, number>();
 
   constructor(context: HttpContext) {
     this.#context = context;
@@ -120,8 +122,9 @@ export class CatalogReader {
     return countRows(rows) < manyRows ? encode() : this.#largeBodies.run(1, encode);
   }
 
-  #versionOf({ epoch, index }: CatalogAnswer): string {
-    return `${epoch} ${index} ${this.#context.config().pendingStatus}`;
+  #versionOf({ epoch, index, rows }: CatalogAnswer): string {
+    if (!this.#firstIndexes.has(rows)) this.#firstIndexes.set(rows, index);
+    return `${epoch} ${this.#firstIndexes.get(rows)} ${this.#context.config().pendingStatus}`;
   }
 }
 

@@ -45,6 +45,21 @@ test('a repeated read gets only changed rows, until its view expires', async () 
   expect(await read()).toBe(40);
 });
 
+test('a view keeps its rows when a change is outside of its filter', async () => {
+  const server = largeServer();
+  const views = new Views(new VirtualClock(), catalogRows);
+  const filtered = { ...query, select: { filter: 'Node != "db-7"', pending: 'critical' } } as const;
+  const read = () => views.read('a', (have) => server.call('catalog.query', { query: filtered, have, ...options }));
+  await read();
+  const before = await read();
+  server.flap('db-7', 'critical');
+  const after = await read();
+  expect(after.index).toBeGreaterThan(before.index);
+  expect(after.rows).toBe(before.rows);
+  server.flap('db-8', 'critical');
+  expect((await read()).rows).not.toEqual(before.rows);
+});
+
 test('reads that begin while a result is loaded do not load it again', async () => {
   const { read } = start();
   expect(await Promise.all([read(), read(), read()])).toEqual([40, 0, 0]);
