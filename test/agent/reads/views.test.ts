@@ -49,7 +49,8 @@ test('a view keeps its rows when a change is outside of its filter', async () =>
   const server = largeServer();
   const views = new Views(new VirtualClock(), catalogRows);
   const filtered = { ...query, select: { filter: 'Node != "db-7"', pending: 'critical' } } as const;
-  const read = () => views.read('a', (have) => server.call('catalog.query', { query: filtered, have, ...options }));
+  const read = () =>
+    views.read('a', (have) => server.call('catalog.query', { query: filtered, have, ...options }));
   await read();
   const before = await read();
   server.flap('db-7', 'critical');

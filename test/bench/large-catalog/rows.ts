@@ -88,7 +88,11 @@ async function cpuDuring(agents: readonly Agent[], work: () => Promise<unknown>)
 }
 
 /** CPU time in milliseconds, less what the agents use in the same time without `work`. */
-async function extraCpuMs(agents: readonly Agent[], idleMs: number, work: () => Promise<unknown>): Promise<number> {
+async function extraCpuMs(
+  agents: readonly Agent[],
+  idleMs: number,
+  work: () => Promise<unknown>,
+): Promise<number> {
   const idle = await cpuDuring(agents, () => pause(idleMs));
   const busy = await cpuDuring(agents, work);
   return busy.usedMs - (idle.usedMs / idle.wallMs) * busy.wallMs;
@@ -109,7 +113,9 @@ async function readCost(run: Run, pathOf: (serial: number) => string): Promise<v
   await duringChanges(run, async () => {
     await readFor(run.durationMs / 3);
     const warmUp = serial;
-    const usedMs = await extraCpuMs([...run.cluster.servers, client], run.durationMs, () => readFor(run.durationMs));
+    const usedMs = await extraCpuMs([...run.cluster.servers, client], run.durationMs, () =>
+      readFor(run.durationMs),
+    );
     run.report('CPU per read, ms', usedMs / (serial - warmUp));
   });
   if (failed > 0) run.report('failed or empty reads', failed);
