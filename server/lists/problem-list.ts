@@ -118,7 +118,11 @@ function* group(problems: readonly ListedProblem[]): Work<Entry[]> {
       else for (const problem of outage) entries.push(single(problem));
     }
   });
-  return entries;
+  // A large outage must be on the first page, however many small failures follow it.
+  return yield* sortSliced(
+    entries,
+    ({ problems: a }, { problems: b }) => a[0]!.severity.localeCompare(b[0]!.severity) || b.length - a.length,
+  );
 }
 
 function countNodes(problems: readonly ListedProblem[]): number {

@@ -24,6 +24,11 @@ class Service {
     this.name = name;
   }
 
+  /** Of the healthy instances, from 0 to 1. */
+  get share(): number {
+    return this.healthy / Math.max(1, this.expected);
+  }
+
   /** One failed instance of fifty must not look like a service that is down. */
   get status(): string {
     const worst = worstStatus([...this.statuses]);
@@ -33,7 +38,7 @@ class Service {
   }
 }
 
-/** `failing`: names of the services with too few healthy instances. */
+/** Of equal status, those with the smallest share of healthy instances are first. `failing`: names of the services with too few healthy instances. */
 export function* listServices(
   hosts: Iterable<Host>,
   counts: ProblemList['services'],
@@ -71,6 +76,9 @@ export function* listServices(
       TagCount: service.tags.size,
     }),
   };
-  const sorted = yield* sortSliced([...services.values()], (a, b) => byName(a.name, b.name));
+  const sorted = yield* sortSliced(
+    [...services.values()],
+    (a, b) => a.share - b.share || byName(a.name, b.name),
+  );
   return yield* pageOf(sorted, list, query);
 }

@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 import { Cluster, host } from '../consul/cluster.ts';
-import { cpuMs, median } from '../support/figures.ts';
+import { median } from '../support/figures.ts';
 import { Catalog } from './catalog.ts';
 import { duringChanges, longestBlock, type Run } from './rows.ts';
 
@@ -86,12 +86,10 @@ async function measureViews(run: Run, selectors: Readonly<Record<string, string>
   const { cluster, durationMs, report } = run;
   const executablePath = process.env.CHROMIUM ?? '/usr/bin/chromium';
   const browser = await chromium.launch({ executablePath, args: ['--no-sandbox', '--no-proxy-server'] });
-  const serversCpuMs = () => cluster.servers.reduce((sum, { program }) => sum + cpuMs(program.pid), 0);
   const leader = await cluster.leader();
   // Starts the measurement of `preload.ts`.
   leader.program.signal('SIGUSR2');
   await duringChanges(run, async () => {
-    const idleMs = -serversCpuMs() + (await pause(durationMs).then(serversCpuMs));
     for (const [path, selector] of Object.entries(selectors)) {
       const page = await browser.newPage();
       const session = await page.context().newCDPSession(page);
@@ -105,13 +103,9 @@ async function measureViews(run: Run, selectors: Readonly<Record<string, string>
       // For the small parts that follow, such as the bars of checks.
       await pause(1_000);
       report(`${path}: first view, kB`, bytes / 1_000);
-      const [bytesBefore, cpuBeforeMs] = [bytes, serversCpuMs()];
+      const bytesBefore = bytes;
       await pause(durationMs);
       report(`${path}: open, kB a second`, (bytes - bytesBefore) / durationMs);
-      report(
-        `${path}: open, servers' CPU in %`,
-        (100 * (serversCpuMs() - cpuBeforeMs - idleMs)) / durationMs,
-      );
       if (process.env.SCREENSHOTS)
         await page.screenshot({ path: `${process.env.SCREENSHOTS}/${Date.now()}.png`, fullPage: true });
       await page.close();

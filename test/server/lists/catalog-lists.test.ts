@@ -137,7 +137,7 @@ test('services count the instances of hosts that were shut down, and are critica
     { Name: 'wiki', Healthy: 0, Expected: 1, Status: 'critical' },
     { Name: 'shop', Healthy: 10, Expected: 11, Status: 'degraded' },
   ]);
-  expect(rows('shop')[0]).toMatchObject({ Name: 'shop', Status: 'critical' });
+  expect(rows('shop')[1]).toMatchObject({ Name: 'shop', Status: 'critical' });
 });
 
 test.each<[Partial<NameQuery>, string[]]>([

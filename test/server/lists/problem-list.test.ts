@@ -66,3 +66,9 @@ test('the counts include what is on other pages, or does not match; expected pro
   ]);
   expect(pageOf(problems, { text: 'refused', limit: 0 }).counts).toMatchObject({ Open: 2, Expected: 1 });
 });
+
+test('a large outage is before newer single failures, but not before more severe ones', () => {
+  const warnings = outage.map((each) => ({ ...each, status: 'warning', severity: 'warning' as const }));
+  const { entries } = pageOf([problem('new'), ...outage.slice(0, 5), ...warnings], { grouped: true });
+  expect(entries.map(({ group }) => group?.Count ?? 1)).toEqual([5, 1, 3_000]);
+});
