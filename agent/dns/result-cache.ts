@@ -50,9 +50,9 @@ const callsMax = 64;
 /** Limit for cached nodes and instances, of some hundred bytes each. */
 export const itemsMax = 50_000;
 const emptyResultsMax = 2_000;
-/** Leases are renewed at this interval while they were used within `inUseMs`. */
+/** Leases are renewed at this interval while they were used within `inUseMs`. Fifty renewals cost about as much as one read. */
 const renewMs = 200;
-const inUseMs = 2_000;
+const inUseMs = 10_000;
 const renewedMax = 10_000;
 /** Counted from sending the call, so that a delayed answer cannot extend it. */
 const leaseMs = 500;
@@ -156,10 +156,11 @@ export class ResultCache {
     const lease = isSame
       ? cached.lease
       : { query, epoch, index, rights, untilMs: 0, usedMs: 0, confirmedMs: 0 };
-    const isRepeated = cached !== undefined && sentMs - cached.lease.confirmedMs <= inUseMs;
+    const mayRepeat =
+      items.length > 0 || (cached !== undefined && sentMs - cached.lease.confirmedMs <= inUseMs);
     this.#confirm(lease, sentMs, answer);
-    // Among thousands of names, the next query for this one may come after its lease has ended.
-    if (isRepeated && this.#rate.isFrequent && this.#options.settings().allowStale && lease.untilMs > sentMs)
+    // Among thousands of names, the next query for this one may come after its lease has ended. Random names do not come again.
+    if (mayRepeat && this.#rate.isFrequent && this.#options.settings().allowStale && lease.untilMs > sentMs)
       this.#keepRenewing(lease, sentMs);
     this.#results.delete(key);
     this.#emptyResults.delete(key);
@@ -183,7 +184,8 @@ export class ResultCache {
     const { clock, rpc } = this.#options;
     const sentMs = clock.nowMs();
     for (const lease of this.#inUse) {
-      if (lease.untilMs === 0 || sentMs - lease.usedMs > inUseMs) this.#inUse.delete(lease);
+      const isUsed = this.#rate.isFrequent && sentMs - lease.usedMs <= inUseMs;
+      if (lease.untilMs === 0 || !isUsed) this.#inUse.delete(lease);
     }
     this.#isRenewing = this.#inUse.size > 0;
     if (!this.#isRenewing) return;
