@@ -148,9 +148,11 @@ for (const [at, result] of results.entries()) {
       consul?.[what] && consul !== result ? ` (${(result[what] / consul[what]).toFixed(2)}× Consul)` : '';
     console.log(`${products[at]}: ${what}: ${Number(result[what].toPrecision(3))}${ratio}`);
   }
-  const failing = await started[at]!.failing();
-  if (failing === 0) continue;
-  console.log(`${products[at]}: the figures are not valid, because ${failing} checks do not pass`);
+  const isLate = result['requests a second'] < (0.9 * Number(values.http)) / 10;
+  if (!isLate && (await started[at]!.failing()) === 0) continue;
+  console.log(
+    `${products[at]}: the figures are not valid, because checks ${isLate ? 'ran late' : 'do not pass'}`,
+  );
   process.exitCode = 1;
 }
 // Node.js writes a profile when it exits.
