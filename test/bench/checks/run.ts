@@ -2,7 +2,7 @@
  * What a client agent with many checks costs: rollcall, Consul (`CONSUL`, or the program in PATH) and a bare Node.js program, all at the
  * same time and with the same service. Each agent has its own three servers, which are not counted. The outputs differ in every run.
  *
- * CPU time is printed without and with the scripts, which cost the same for all. Memory is the mean VmRSS. Both include helper processes.
+ * CPU time is printed without and with the scripts, in the same way for all. Memory is the mean VmRSS of the agent.
  *
  *     npm run build && node dist/test/bench/checks/run.js [options]
  *
@@ -24,7 +24,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Cluster, put } from '../consul/cluster.ts';
 import { nodeFlagsOfService } from '../service-flags.ts';
-import { childrenCpuMs, childrenOf, cpuMs, machineLine, rssMiB } from '../support/figures.ts';
+import { childrenCpuMs, cpuMs, machineLine, rssMiB } from '../support/figures.ts';
 import { Program, temporaryFolder } from '../support/program.ts';
 import { startService, tlsFile } from './service.ts';
 
@@ -108,16 +108,15 @@ async function start(product: string, at: number): Promise<Started> {
 
 const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0);
 
-/** `pids` are the agent and its helpers. */
-async function measure(pids: readonly number[], product: number) {
+async function measure(pid: number, product: number) {
   const counters = () => ({
-    ownMs: sum(pids.map(cpuMs)),
-    scriptsMs: sum(pids.map(childrenCpuMs)),
+    ownMs: cpuMs(pid),
+    scriptsMs: childrenCpuMs(pid),
     requests: service.requestsOf(product),
   });
   const before = counters();
   const memory: number[] = [];
-  while (memory.length < seconds) memory.push(sum((await pause(1_000, pids)).map(rssMiB)));
+  while (memory.length < seconds) memory.push(rssMiB(await pause(1_000, pid)));
   const after = counters();
   const ownMs = after.ownMs - before.ownMs;
   return {
@@ -128,19 +127,10 @@ async function measure(pids: readonly number[], product: number) {
   };
 }
 
-/** Child processes that live longer than a script. */
-async function helpersOf(pid: number): Promise<number[]> {
-  const before = childrenOf(pid);
-  await pause(2_000);
-  return childrenOf(pid).filter((child) => before.includes(child));
-}
-
 console.log(machineLine());
 const started = await Promise.all(products.map(start));
 await pause(Number(values['warm-up']) * 1_000);
-const results = await Promise.all(
-  started.map(async ({ program: { pid } }, at) => measure([pid, ...(await helpersOf(pid))], at)),
-);
+const results = await Promise.all(started.map(({ program }, at) => measure(program.pid, at)));
 const consul = results[products.indexOf('consul')];
 for (const [at, result] of results.entries()) {
   for (const what of Object.keys(result) as Array<keyof typeof result>) {

@@ -35,11 +35,6 @@ export function childrenCpuMs(pid: number): number {
   return userAndSystemMs(pid, 13);
 }
 
-/** Child processes that the main thread has started. */
-export function childrenOf(pid: number): number[] {
-  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number);
-}
-
 /** `field` counts from the one after the name of the program in /proc/PID/stat. */
 function userAndSystemMs(pid: number, field: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
