@@ -109,8 +109,9 @@ export class NodeIdCheck {
     if (this.#confirmed || isOlder(own, claim, sameStartMs[isServer ? 'server' : 'client'])) {
       // The network may have held back a claim of the previous process on this host.
       const isFromBeforeStart = claim.atMs < own.atMs - own.runningMs;
+      if (isFromBeforeStart) return { holder };
       // The other agent asks several servers, and each of them asks this one.
-      if (isVerified && !isFromBeforeStart && claim.instance !== this.#lastCopy) this.#ports.onCopy(claim);
+      if (isVerified && claim.instance !== this.#lastCopy) this.#ports.onCopy(claim);
       this.#lastCopy = claim.instance;
       return { holder };
     }

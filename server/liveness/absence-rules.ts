@@ -167,12 +167,14 @@ function timesToWrite(facts: AbsenceFacts) {
     ({ server, leaderPeriods }) =>
       server === absence.node && leaderPeriods.some(({ fromAgoMs }) => fromAgoMs > earlyAgoMs),
   );
-  const wasSeen = answers.some(
-    ({ server, observation }) =>
-      server !== absence.node && observation?.state === 'alive' && observation.fromAgoMs > earlyAgoMs,
-  );
-  // The node was back among the servers long before the observer noticed it.
-  const wasCutOff = uptimeMs > earlyAgoMs && (hadLeader || wasSeen);
+  const isSeenSince = (agoMs: number) =>
+    answers.some(
+      ({ server, observation }) =>
+        server !== absence.node && observation?.state === 'alive' && observation.fromAgoMs > agoMs,
+    );
+  // The node was back among the servers long before the observer noticed it, or one of them never missed it.
+  const wasCutOff =
+    (uptimeMs > earlyAgoMs && (hadLeader || isSeenSince(earlyAgoMs))) || isSeenSince(absence.fromAgoMs);
   return wasCutOff ? { goneMs: startedMs, returnedMs: startedMs } : times;
 }
 

@@ -229,6 +229,17 @@ test('a restart is not written with the times of an observer that was cut off', 
   expect(events.map(({ ObservedAt }) => agoOf(ObservedAt))).toEqual([44_000, 44_000]);
 });
 
+test('a quick restart is not dated by an observer that had the node as failed while a server did not (system seed 229)', async () => {
+  const probe: typeof context.probe = async (...args) => ({
+    ...(await context.probe(...args)),
+    observation: observed('web', { state: 'alive', fromAgoMs: 100_000 }),
+  });
+  const uptime = async () => ({ runningMs: 11_000 });
+  await new PastAbsences({ ...context, probe, uptime }).receive([absenceOf(25_000, 9_500)], false);
+  const events = harness.events.filter(({ Cause }) => Cause === 'late');
+  expect(events.map(({ ObservedAt }) => agoOf(ObservedAt))).toEqual([11_000, 11_000]);
+});
+
 test('a failure that an observer noticed late is not written again by the leader after the one that logged the return', async () => {
   harness.timeMs = clock.wallMs() - 70_000;
   harness.failed('web');
