@@ -22,6 +22,11 @@ export class TimeSlices {
     this.#totalMsMax = totalMsMax;
   }
 
+  /** Time of all parts so far. */
+  get usedMs(): number {
+    return this.#totalMs + this.#sliceMs;
+  }
+
   /** Runs a small part of the computation and counts its time. */
   run<Result>(part: () => Result): Result {
     const beganMs = this.#clock.nowMs();

@@ -16,6 +16,8 @@ import type { IndexColumns } from './index-columns.ts';
 /** The index has no outputs, so an expression or a text needs the events. One search examines at most so many, in so many reads. */
 const examinedMax = 10_000;
 const readsMax = 1_000;
+/** A search with a slow regular expression ends after this computing time. Its answer says where the next one continues. */
+const computingMsMax = 1_000;
 /** A read of the disk passes that many records anyway. */
 const readEvents = 64;
 const eventsPerStep = 1_024;
@@ -50,7 +52,7 @@ export async function searchEvents(
     const { Node, Service, ServiceName, Check, Output, Kind } = event;
     const texts = [Node, Service, ServiceName, Check, checkName, Output, Kind];
     if (slices.run(() => hasExpression(event) && hasWords(texts))) events.push({ event, checkName });
-    if (events.length === limit) break;
+    if (events.length === limit || slices.usedMs >= computingMsMax) break;
     await slices.next();
   }
   const before = examined < offsets.length ? offsets[examined - 1]! : 0;

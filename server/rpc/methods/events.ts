@@ -2,7 +2,7 @@
 import { canReadEvent, requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
-import type { RpcStreams } from '../../../proto/rpc.ts';
+import type { EventSearch, FoundEvents, RpcStreams } from '../../../proto/rpc.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { eventRpc } from '../../../proto/schema/rpc/events.ts';
@@ -14,7 +14,7 @@ import { fetchFromPeers } from '../../events/backfill.ts';
 import { searchEvents } from '../../events/search.ts';
 import { type SubscriptionItem, subscribe } from '../../events/subscription.ts';
 import type { Caller } from '../caller.ts';
-import { defineMethods } from '../method.ts';
+import { defineMethods, type MethodRequest } from '../method.ts';
 import { requireChecksRead } from './check-access.ts';
 import { leaderTasksOf, type MethodContext, untilStopped } from './context.ts';
 
@@ -36,12 +36,7 @@ export const eventMethods = defineMethods(eventRpc, {
     access: 'filtered',
     runsOn: 'any',
     idempotency: 'read',
-    handle: async (search, { consensus: { history, fsm, events }, context: { clock }, caller }) => {
-      requireEventRead(caller.access());
-      const ports = { index: history.index, clock, catalog: () => fsm.state.catalog };
-      const found = await searchEvents(ports, search, caller.access());
-      return { ...found, gaps: fsm.state.events.gaps, logId: events.logId };
-    },
+    handle: searchWholeLog,
   },
   'events.history': {
     access: ({ node, check }, request) => requireChecksRead(node, check === '' ? [] : [check], request),
@@ -57,6 +52,29 @@ export const eventMethods = defineMethods(eventRpc, {
     handle: ({ name, sinceMs }, { consensus }) => consensus.history.readService(name, sinceMs),
   },
 });
+
+/** A server that lacks older events, for example after it has joined, asks one that has them. If none has, they are a gap. */
+async function searchWholeLog(
+  search: EventSearch,
+  { consensus: { history, fsm, events }, context, caller }: MethodRequest,
+): Promise<FoundEvents> {
+  requireEventRead(caller.access());
+  const { missing } = events;
+  for (const id of missing === null || caller.kind === 'server' ? [] : context.otherServers()) {
+    try {
+      const server = context.rpc(id);
+      const { firstOffset } = await server.call('status', {});
+      if (firstOffset <= missing!.from) return await server.call('events.search', search, caller.credentials);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+    }
+  }
+  const ports = { index: history.index, clock: context.clock, catalog: () => fsm.state.catalog };
+  const found = await searchEvents(ports, search, caller.access());
+  const reason = 'these events are missing on the server that answered';
+  const lacking = missing === null ? [] : [{ from: missing.from, to: events.first - 1, reason }];
+  return { ...found, gaps: [...lacking, ...fsm.state.events.gaps], logId: events.logId };
+}
 
 async function* readUntil(
   context: MethodContext,

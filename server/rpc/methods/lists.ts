@@ -22,7 +22,11 @@ export const listMethods = defineMethods(listRpc, {
     ...anyServer,
     handle: async (query, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, query, request.caller.access());
-      const { problems, services } = await readProblems(request, ({ kind }) => kind === 'service');
+      // Problems and counts of a service are about all its nodes.
+      const { problems, services } =
+        query.node === ''
+          ? await readProblems(request, ({ kind }) => kind === 'service')
+          : { problems: [], services: [] };
       const failing = problems.filter((each) => !isExpectedProblem(each)).map((each) => each.serviceName);
       return runSliced(request.context.clock, listServices(hosts, services, new Set(failing), query));
     },

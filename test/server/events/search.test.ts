@@ -48,6 +48,23 @@ test('a failure is found behind 120,000 newer events, without reading them', asy
   });
 });
 
+test('a search that computes for too long ends, and says where to continue', async () => {
+  const index = new EventIndex(
+    syntheticLog(100, () => ({})),
+    clock,
+  );
+  await index.catchUp();
+  let nowMs = 0;
+  const slowClock = { ...clock, nowMs: () => (nowMs += 100) };
+  const search = { filter: everyEvent, text: 'nothing', after: 0, before: null, limit: 10 };
+  const found = await searchEvents(
+    { index, clock: slowClock, catalog: () => new Catalog() },
+    search,
+    fullAccess,
+  );
+  expect(found).toMatchObject({ events: [], before: 91, since: timeOf(91) });
+});
+
 test.each([[{ nodes: ['web-1'] }], [{ services: ['shop-1'] }], [{ expression: 'Node == "web-1"' }]])(
   'the pages of %j have each event once, newest first',
   async (filter) => {

@@ -43,6 +43,15 @@ test('a token without nodes gets the services, and not where they run', async ()
   expect(text).not.toContain('db-1');
 });
 
+test('the services of one node do not include those of other nodes', async () => {
+  const { wait, createToken } = await startAclCluster();
+  const full = await createToken('full', readAll);
+  const servicesOf = async (node: string) =>
+    JSON.stringify(await wait(full.call('lists.services', listQuery({ node }))));
+  expect(await servicesOf('db-1')).toContain('shop');
+  expect(await servicesOf('unknown')).not.toContain('shop');
+});
+
 test('a search of the event log skips hidden events, and refuses a token that may read none', async () => {
   const { rpc, wait, createToken } = await startAclCluster();
   const limited = await createToken('limited', allButPayroll);
