@@ -206,9 +206,14 @@ export class LocalRuntime {
     await this.store.close();
   }
 
+  /** Stores that the agent runs now; the next start has it as `lastRanMs`. */
+  saveTime(): void {
+    this.#savedMs.write(this.#clock.wallMs());
+  }
+
   #save(): void {
     const { id: journalId, lastRevision: revision } = this.journal;
-    this.#savedMs.write(this.#clock.wallMs());
+    this.saveTime();
     // Each change of the rows is a record of the journal.
     const version = `${journalId} ${revision} ${this.#keepsResults}`;
     if (version !== this.#rowsVersion) {

@@ -10,16 +10,24 @@ import type { Uptime } from './uptime.ts';
 /** Limit for all outputs in a response. For the checks that are left out, the server uses the output in the catalog. */
 const outputBytesMax = 1_048_576;
 
+interface CallbackPorts {
+  token(): string | undefined;
+  readonly uptime: Pick<Uptime, 'report'>;
+  /** A server has not reached this agent on its gossip port. */
+  onPing(): void;
+}
+
 export function makeAgentRpcHandlers(
   node: string,
   local: Pick<LocalServices, 'checks' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
   nodeId: Pick<NodeIdCheck, 'answer'>,
-  { token, uptime }: { token(): string | undefined; readonly uptime: Pick<Uptime, 'report'> },
+  { token, uptime, onPing }: CallbackPorts,
 ): Handlers {
   return {
     calls: {
       'agent.ping': async (params, peer) => {
         checkRequest(node, params.node, peer);
+        onPing();
         return {};
       },
       'agent.output': async (params, peer) => {

@@ -94,11 +94,14 @@ export class ServerPool implements Rpc {
   #disconnectedSinceMs: number | null;
   #lastFailure = '';
   #lostId = '';
+  /** Servers in gossip at its last change. */
+  #reachableCount: number;
 
   constructor(ports: ServerPoolPorts) {
     // Each call that waits for a server listens to it.
     setMaxListeners(0, this.#abort.signal);
     this.#ports = ports;
+    this.#reachableCount = ports.servers().length;
     this.#disconnectedSinceMs = ports.clock.wallMs();
     const isOther = ({ name }: KnownServer) => name !== this.#current?.server.name;
     this.#change = new ServerChange({
@@ -152,6 +155,10 @@ export class ServerPool implements Rpc {
   serversChanged(): void {
     const current = this.#current;
     const servers = this.#ports.servers();
+    // The servers that seem failed may be a majority that has this agent as failed.
+    const hasLostServers = servers.length < this.#reachableCount;
+    if (hasLostServers && 2 * servers.length <= this.#ports.savedServers().length) this.connectToAll();
+    this.#reachableCount = servers.length;
     if (current !== undefined) {
       const isReachable = servers.some(({ nodeId }) => nodeId === current.connection.peer.nodeId);
       // If only the gossip port is blocked, all servers seem failed, and this connection alone shows them that the agent runs.

@@ -84,7 +84,12 @@ export async function startCluster(
   const leftMs = exit?.state === 'left' ? exit.fromMs : undefined;
   const uptime = new Uptime(clock, local.store.value('uptime'), local.lastRanMs, leftMs);
   running.onStop(() => uptime.stop());
-  const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, { token, uptime });
+  const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, {
+    token,
+    uptime,
+    // Members may have it as failed. If it crashes later, this shows that they were wrong until then.
+    onPing: () => local.saveTime(),
+  });
   const retryJoin = new RetryJoin({ clock, logger, config });
 
   const listening = await context.startServer?.({

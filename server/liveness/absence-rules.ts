@@ -47,6 +47,8 @@ const refuteMs = 2_000;
 const noticeMs = 5_000;
 /** Ages that come from different hosts may differ by this. */
 const transitMs = 500;
+/** An agent stores that it runs at least this often. */
+const saveTimeMs = 15_000;
 /** Time for an earlier leader to accept reports. Short-lived leaders may not have received them. */
 const reportMs = 60_000;
 
@@ -175,7 +177,15 @@ function timesToWrite(facts: AbsenceFacts) {
   // The node was back among the servers long before the observer noticed it, or one of them never missed it.
   const wasCutOff =
     (uptimeMs > earlyAgoMs && (hadLeader || isSeenSince(earlyAgoMs))) || isSeenSince(absence.fromAgoMs);
-  return wasCutOff ? { goneMs: startedMs, returnedMs: startedMs } : times;
+  if (wasCutOff) return { goneMs: startedMs, returnedMs: startedMs };
+  // The observer was cut off before the crash, which came within one interval after the agent last stored its time.
+  const run = facts.earlierRuns.find(
+    ({ fromAgoMs, untilAgoMs }) =>
+      fromAgoMs > absence.fromAgoMs && untilAgoMs < absence.fromAgoMs - transitMs,
+  );
+  if (run === undefined) return times;
+  const goneMs = Math.min(startedMs, times.returnedMs, timeOf(run.untilAgoMs - saveTimeMs, wallMs));
+  return { ...times, goneMs };
 }
 
 function timesOf(facts: AbsenceFacts) {

@@ -20,14 +20,17 @@ const workTimeoutMs = 60_000;
 const detourMs = 500;
 
 export const agentMethods = defineMethods(agentRpc, {
-  // A server answers for its own agent. After a rename, it has the same id, but the old name is gone.
+  // For the agent of this server, which rejects another name.
   'agent.ping': {
     access: 'servers',
     runsOn: 'any',
     idempotency: 'read',
-    handle: ({ node }, { context }) => {
-      if (node !== context.name) throw noConnection(node);
-      return {};
+    handle: (params, { context }) => {
+      const calls = context
+        .agents(context.id)
+        .filter(({ isLocal }) => isLocal)
+        .map((agent) => agent.call('agent.ping', params));
+      return firstOf(calls, params.node);
     },
   },
   // Only agents have a token.

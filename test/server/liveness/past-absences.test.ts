@@ -240,6 +240,16 @@ test('a quick restart is not dated by an observer that had the node as failed wh
   expect(events.map(({ ObservedAt }) => agoOf(ObservedAt))).toEqual([11_000, 11_000]);
 });
 
+test('a crash is not dated before the time at which its agent is known to have run (system seed 826)', async () => {
+  const uptime = async () => ({
+    runningMs: 11_000,
+    earlierRuns: [{ fromAgoMs: 500_000, untilAgoMs: 47_000 }],
+  });
+  await new PastAbsences({ ...context, uptime }).receive([absenceOf(50_000, 10_000)], false);
+  const events = harness.events.filter(({ Cause }) => Cause === 'late');
+  expect(events.map(({ ObservedAt }) => agoOf(ObservedAt))).toEqual([32_000, 10_000]);
+});
+
 test('a failure that an observer noticed late is not written again by the leader after the one that logged the return', async () => {
   harness.timeMs = clock.wallMs() - 70_000;
   harness.failed('web');

@@ -111,6 +111,22 @@ test('an agent that has moved and gossips with one server only does not fail whe
   expect(failedNodes(system).slice(before)).toEqual([used.name]);
 });
 
+test('an agent connects to the servers that its gossip has as failed when they are a majority (system seed 879)', async () => {
+  const system = await WholeSystem.create({ seed: 'minority', servers: 3, agents: 3 });
+  system.start();
+  await system.clock.settleFor(30_000);
+  const agent = system.clients[0]!;
+  const minority = [serverOf(system, agent), ...system.clients.slice(1)];
+  const majority = system.servers.filter((server) => !minority.includes(server));
+  system.cut(minority, majority);
+  system.cut([agent], majority, gossipPort);
+  await system.clock.settleFor(90_000);
+  const states = system.referenceLog.events.filter(
+    ({ Node, Kind }) => Node === agent.name && Kind.startsWith('node.'),
+  );
+  expect(states.map(({ Kind }) => Kind)).toEqual(['node.joined']);
+});
+
 test('calls do not wait for silent servers that are failed in gossip', async () => {
   const system = await WholeSystem.create({ seed: 'no servers', servers: 1, agents: 1 });
   system.start();

@@ -26,6 +26,8 @@ export class SimReceivers {
   /** Rises with each change of `reaches`. */
   changes = 0;
   readonly #blocks = new Set<{ readonly servers: readonly object[]; readonly names: readonly string[] }>();
+  /** By receiver and key, of all servers together: they take turns when an attempt fails. */
+  readonly #attempts = new Map<string, number>();
   readonly #random: SeededRandom;
   readonly #checker: NotificationsChecker;
 
@@ -63,18 +65,19 @@ export class SimReceivers {
   make(name: string, clock: Clock, server: object = clock): Receiver {
     const random = this.#random;
     const sender = {};
-    const attempts = new Map<string, number>();
     const wait = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
     return {
       name,
       send: async (notification): Promise<DeliveryResult> => {
+        const id = `${name} ${notification.key}`;
+        const attempt = (this.#attempts.get(id) ?? 0) + 1;
+        this.#attempts.set(id, attempt);
         if (!this.reaches(server, name)) {
           await wait(timeoutMs);
           return { kind: 'retry', reason: 'timeout' };
         }
-        attempts.set(notification.key, (attempts.get(notification.key) ?? 0) + 1);
         // After more failures, the back-off would be longer than the time in which the system must converge.
-        const isUnsteady = name === 'unsteady' && attempts.get(notification.key)! <= 2;
+        const isUnsteady = name === 'unsteady' && attempt <= 2;
         await wait(random.between(1, isUnsteady ? 300 : 20));
         if (isUnsteady && random.chance(0.3)) return { kind: 'retry', reason: 'HTTP 503' };
         this.arrivals.push({ atMs: clock.nowMs(), notification });
