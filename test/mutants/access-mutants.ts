@@ -56,8 +56,8 @@ const callers: readonly Mutant[] = [
     bug: 'the leader runs a forwarded call with the rights of a server',
     test: 'test/server/rpc/dispatch.test.ts',
     file: 'server/rpc/dispatch.ts',
-    from: '{ timeoutMs, relay, ...caller.credentials }',
-    to: '{ timeoutMs, relay }',
+    from: 'relay,\n        ...caller.credentials,',
+    to: 'relay,',
   },
   {
     name: 'stream-keeps-deleted-token',

@@ -234,7 +234,7 @@ export class FakeServer implements Rpc {
         .filter(({ Offset }) => Offset > after)
         .slice(0, limit)
         .map(StoredEvent.from);
-    const events = { logId: this.logId, first: this.firstKept, last: this.lastOffset, read };
+    const events = { logId: this.logId, first: this.firstKept, last: this.lastOffset, missing: null, read };
     const consensus = { fsm: this.#fsm, events, history: { index: new EventIndex(events, realClock) } };
     const request = { consensus, context: { clock: realClock }, caller: { access: () => this.access } };
     return realMethods[method].handle(params, request as never, new AbortController().signal);

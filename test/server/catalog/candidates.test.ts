@@ -6,7 +6,7 @@ import { Authorizer } from '../../../proto/acl/authorizer.ts';
 import type { CatalogQuery, CatalogRows, CatalogSelection } from '../../../proto/rpc.ts';
 import { runAtOnce } from '../../../proto/slices/scheduler.ts';
 import { metricsOf } from '../../../server/catalog/metrics.ts';
-import type { State } from '../../../server/fsm/state.ts';
+import { emptyState } from '../../../server/fsm/state.ts';
 import { catalogRead } from '../../../server/reads/catalog.ts';
 import { resultOf, selectedRows } from '../../../server/reads/read.ts';
 import {
@@ -40,7 +40,7 @@ function denying(node: string, service: string): Access {
 }
 
 function beforeSelection({ catalog }: Model, query: CatalogQuery, access = fullAccess) {
-  return resultOf(catalogRead, { catalog } as State, query, access);
+  return resultOf(catalogRead, { ...emptyState('log'), catalog }, query, access);
 }
 
 function ask(model: Model, query: CatalogQuery, access = fullAccess, nowMs = () => 0): CatalogRows {
