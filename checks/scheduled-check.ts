@@ -6,6 +6,7 @@
 import type { Clock, Timer } from '../proto/host.ts';
 import { afterRunning } from '../proto/running-time.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
+import { withKeys } from '../proto/with-keys.ts';
 import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import { truncateOutput, truncateTtlOutput } from './output-buffer.ts';
 import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';
@@ -114,18 +115,17 @@ export class ScheduledCheck {
   }
 
   view(): CheckView {
-    return {
-      ...recordOf(this.#state, this.#now().nowMs),
+    return withKeys(recordOf(this.#state, this.#now().nowMs), {
       definition: this.definition,
       restored: this.#restored,
       lastResult: this.#lastRun?.result ?? null,
       durationMs: this.#lastRun?.durationMs ?? null,
-    };
+    });
   }
 
   save(): SavedCheck {
     const record = recordOf(this.#state, this.#now().nowMs);
-    return { ...record, id: this.definition.id, fingerprint: this.fingerprint };
+    return withKeys(record, { id: this.definition.id, fingerprint: this.fingerprint });
   }
 
   #onResult(report: RunReport): CheckState {

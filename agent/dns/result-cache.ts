@@ -45,8 +45,8 @@ interface Entry<Item = unknown> extends Read<Item>, Pick<CatalogAnswer, 'logId' 
 const callTimeoutMs = 2_000;
 /** If the cache has an answer, it is used when no server has answered within this time. */
 const cachedAfterMs = 250;
-/** Limit for pending queries to the servers. Further queries are answered from the cache, or fail. */
-const callsMax = 64;
+/** Limit for pending queries to the servers. Further ones are answered from the cache, or fail. A proxy that starts asks for hundreds of names at once. */
+const callsMax = 512;
 /** Limit for cached nodes and instances, of some hundred bytes each. */
 export const itemsMax = 50_000;
 const emptyResultsMax = 2_000;

@@ -2,11 +2,13 @@
  * The catalog entries of this host's services and checks, as the servers should have them. Each change is recorded in the journal.
  * A result with the same status is no change, even if its output differs.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../proto/assert.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 
 export interface LocalStatePorts {
   /** Unix milliseconds. */
@@ -166,7 +168,7 @@ export class LocalState {
   }
 
   #record(draft: WithoutTime<JournalDraft>): void {
-    this.#ports.record({ ...draft, observedAtMs: this.#ports.wallMs() });
+    this.#ports.record(withKeys(draft, { observedAtMs: this.#ports.wallMs() }));
   }
 }
 

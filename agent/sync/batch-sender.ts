@@ -1,8 +1,10 @@
 /** Sends one batch of journal records, so that the leader knows their age, and a record that it refuses does not block the others. */
+
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 import type { Journal } from './journal.ts';
 
 /** One delayed request takes three attempts. After these, inexact times are better than no delivery. */
@@ -71,7 +73,7 @@ export class BatchSender {
       const { revision, lateMs } = await rpc.call('journal.deliver', {
         identity,
         journalId,
-        records: records.map((record) => ({ ...record, ageMs: journal.ageMs(record) })),
+        records: records.map((record) => withKeys(record, { ageMs: journal.ageMs(record) })),
         ...(attempt <= timedAttemptsMax && { sentAtMs: clock.wallMs() + this.#offsetMs }),
       });
       if (lateMs === undefined) return revision;

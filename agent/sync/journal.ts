@@ -9,6 +9,7 @@
  *
  * The size is limited. The oldest records are dropped, and one `lost` record tells the servers how many.
  */
+
 import type { ExpectedError } from '../../proto/errors.ts';
 import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { JournalDraft, JournalRecord } from '../../proto/schema/journal.ts';
@@ -16,6 +17,7 @@ import type { LogCorruption } from '../../proto/store/disk-errors.ts';
 import type { LogRecord, StoredRecord } from '../../proto/store/record.ts';
 import { SegmentLog } from '../../proto/store/segment-log.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 import {
   type DroppedRecords,
   encodeAck,
@@ -125,7 +127,7 @@ export class Journal {
 
   /** Numbers and writes a record. `pending` returns it when it is durable. */
   append(draft: JournalDraft): JournalRecord {
-    const record = { ...draft, revision: this.lastRevision + 1 } as JournalRecord;
+    const record = withKeys(draft, { revision: this.lastRevision + 1 }) as JournalRecord;
     void this.#write([encodeEntry(record)]);
     this.#madeMs.set(record.revision, this.#ports.clock.nowMs());
     this.#keepBounds();
@@ -199,7 +201,7 @@ export class Journal {
     let position = this.#log.next;
     // After a disk failure the positions are not used.
     const stored = this.#fault ? null : this.#log.append(records, head);
-    for (const record of records) this.#state.apply({ ...record, position: position++ });
+    for (const record of records) this.#state.apply(withKeys(record, { position: position++ }));
     const { id, last } = this.#state.head;
     if (!stored) {
       this.#onDurable(id, last);

@@ -5,7 +5,9 @@
  * Consul has three check statuses. For its clients, a `stale` check and maintenance are `critical`, and a `pending` check has the status
  * that the configuration says (`pending_status`). The additional key `RollcallStatus` has the real status.
  */
+
 import { consulVersion } from '../version.ts';
+import { withKeys } from '../with-keys.ts';
 import type { CheckRow, NodeRow, OwnService, ServiceRow } from './catalog.ts';
 import { affectsDiscovery } from './check-labels.ts';
 import { consulServiceName } from './constants.ts';
@@ -66,8 +68,7 @@ export function metaOf({ id, meta }: ServiceRow): Readonly<Record<string, string
 /** For `/v1/catalog/node` and `/v1/health/service`: an empty `Meta` is null. */
 export function shapeInstance(service: ServiceRow) {
   const meta = metaOf(service);
-  return {
-    ...(service.kind === '' ? {} : { Kind: service.kind }),
+  return withKeys(service.kind === '' ? {} : { Kind: service.kind }, {
     ID: service.id,
     Service: service.name,
     Tags: service.tags,
@@ -81,7 +82,7 @@ export function shapeInstance(service: ServiceRow) {
     Connect: {},
     CreateIndex: service.createIndex,
     ModifyIndex: service.modifyIndex,
-  };
+  });
 }
 
 /** For `/v1/catalog/service`: one object with the fields of the node and of the service. */

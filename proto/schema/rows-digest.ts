@@ -3,7 +3,9 @@
  * is not included: the catalog has the output of the last change of status, which may be older than the
  * agent's.
  */
+
 import { createHash } from 'node:crypto';
+import { withKeys } from '../with-keys.ts';
 import type { OwnCheck, OwnService } from './catalog.ts';
 import type { AgentIdentity } from './journal.ts';
 
@@ -18,7 +20,7 @@ export function hashRows(
   const hash = createHash('sha256');
   hash.update(canonical(identity));
   for (const service of byId(services)) hash.update(`\nservice ${canonical(service)}`);
-  for (const check of byId(checks)) hash.update(`\ncheck ${canonical({ ...check, output: '' })}`);
+  for (const check of byId(checks)) hash.update(`\ncheck ${canonical(withKeys(check, { output: '' }))}`);
   return hash.digest('hex');
 }
 

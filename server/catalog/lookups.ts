@@ -20,10 +20,19 @@ export class Lookups {
   readonly checkStatus = new ValueIndex();
   /** The name of the check's service, or ''. */
   readonly checkService = new ValueIndex();
+  #namesByState: Record<NodeRow['state'], readonly string[]> | null = null;
+
+  /** The same object until a node has changed its state. */
+  namesByState(): Record<NodeRow['state'], readonly string[]> {
+    const names = (state: NodeRow['state']) => [...this.nodeState.nodes(state).keys()];
+    this.#namesByState ??= { alive: names('alive'), failed: names('failed'), left: names('left') };
+    return this.#namesByState;
+  }
 
   updateNode(name: string, before: NodeRow | undefined, after: NodeRow | undefined): void {
     this.nodeName.replace(name, before?.name.toLowerCase(), after?.name.toLowerCase());
     this.nodeState.replace(name, before?.state, after?.state);
+    if (before?.state !== after?.state) this.#namesByState = null;
     this.nodeAddress.replace(name, before?.address, after?.address);
     if (before?.meta !== after?.meta)
       this.nodeMeta.replaceAll(name, metaPairs(before?.meta), metaPairs(after?.meta));

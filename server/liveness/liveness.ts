@@ -2,6 +2,7 @@
  * Keeps the states of the nodes in the catalog true for one term: collects the facts for `rules.ts`, and does what it decides. All
  * nodes are compared at the start and then every minute, so changes during an election are not lost.
  */
+
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { Observation } from '../../proto/rpc.ts';
@@ -9,6 +10,7 @@ import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { GossipChange } from '../gossip-view.ts';
 import type { LivenessContext } from './context.ts';
@@ -143,8 +145,7 @@ export class Liveness {
     const watched = watch.facts(name);
     const own = member === undefined ? [] : [observationOf(member, name, wallMs)];
     const rowAgoMs = wallMs - Date.parse(catalog.check(node, serfHealth)?.lastChange ?? '');
-    return {
-      ...watched,
+    return withKeys(watched, {
       observations: [...own, ...watched.observations],
       row,
       member,
@@ -157,7 +158,7 @@ export class Liveness {
       hasAccessControl,
       datacenter,
       wallMs,
-    };
+    });
   }
 
   #isExpired({ name, id, life }: NodeRow): boolean {

@@ -5,6 +5,7 @@ import { reportMissing } from './nodes.ts';
 import { isWaitingForChecks, updateService } from './services.ts';
 import {
   type AbsentNode,
+  allRows,
   deleteIn,
   newestRows,
   type ProblemRow,
@@ -61,9 +62,7 @@ function removedRows(state: ProblemsState, elapsedMs: number): ProblemRow[] {
 }
 
 function oldRows(state: ProblemsState, elapsedMs: number): ProblemRow[] {
-  return [...state.earlierProblems.values(), ...newestRows(state)].filter(
-    (row) => row.ended !== null && isExpired(row, elapsedMs),
-  );
+  return allRows(state).filter((row) => row.ended !== null && isExpired(row, elapsedMs));
 }
 
 function isExpired({ expiresElapsedMs }: ProblemRow, elapsedMs: number): boolean {

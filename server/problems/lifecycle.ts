@@ -8,6 +8,7 @@
 import { createHash } from 'node:crypto';
 import { stoppingMs } from '../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 import type { Change } from '../fsm/change.ts';
 import { type ProblemRow, type ProblemsState, placeOf, rowsOf, setIn } from './state.ts';
 
@@ -132,8 +133,7 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
   const isTaken = rowsOf(state, node).some((row) => row.key === key && placeOf(row.subject)[1] !== place);
   // Several problems can begin at the same offset.
   const digest = createHash('sha256').update(`${index} ${key}`).digest('hex').slice(0, 8);
-  return {
-    ...failure,
+  return withKeys(failure, {
     key: isTaken ? `${key}/${at.offset}` : key,
     id: `${at.offset}-${digest}`,
     offset: at.offset,
@@ -150,7 +150,7 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
     isMarked: false,
     ended: null,
     expiresElapsedMs: null,
-  };
+  });
 }
 
 /** Keeps a problem open while its subject has no result. */

@@ -4,18 +4,32 @@ import type { State } from '../fsm/state.ts';
 import { openWarnings } from '../fsm/tables/server-warnings.ts';
 import { counted, isFailing, isStarting } from './lifecycle.ts';
 import { serverProblem } from './servers.ts';
-import { newestRows, type ProblemRow } from './state.ts';
+import { allRows, type ProblemRow, rowsOf } from './state.ts';
 
 /** Most rows have ended, and those do not change with time. */
 const unchanging = new WeakMap<ProblemRow, Problem>();
 
+type Now = { readonly elapsedMs: number };
+
 /** The open problems, and those that ended in the last 10 minutes. `elapsedMs` is the time of the cluster. */
-export function listProblems(
-  state: Readonly<State>,
-  { elapsedMs }: { readonly elapsedMs: number },
-): Problem[] {
+export function listProblems(state: Readonly<State>, now: Now): Problem[] {
+  return problemsOf(state, allRows(state), now);
+}
+
+/**
+ * As `listProblems`, with only those ended problems that can explain an open one: its causes, and checks that were removed. Nearly all
+ * problems of a large cluster have ended.
+ */
+export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
+  const causes = new Set(rowsOf(state, '').flatMap((row) => (row.ended === null ? row.causes : [])));
+  const isNeeded = ({ ended, key }: ProblemRow) =>
+    ended === null || (causes.size > 0 && (ended.status === '' || causes.has(key)));
+  return problemsOf(state, allRows(state).filter(isNeeded), now);
+}
+
+function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], { elapsedMs }: Now): Problem[] {
   const toWallMs = state.events.timeMs - state.elapsedMs;
-  const problems = [...state.earlierProblems.values(), ...newestRows(state)].map((row) => {
+  const problems = rows.map((row) => {
     if (isFailing(row)) return problemOf(counted(row, elapsedMs), toWallMs);
     const known = unchanging.get(row);
     if (known !== undefined) return known;

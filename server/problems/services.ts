@@ -1,7 +1,9 @@
 /** Problems of services: no instance is in service discovery, or fewer than `min_passing`. */
+
 import type { CheckRow, ServiceRow } from '../../proto/schema/catalog.ts';
 import { serfHealth, startPeriodDefaultMs, stoppingMs } from '../../proto/schema/constants.ts';
 import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 import type { Instance, ServiceInstances } from '../catalog/discovery.ts';
 import { startOf } from './checks.ts';
 import {
@@ -70,7 +72,7 @@ function instancesOf({ state, catalog }: ProblemChange, name: string): Instances
   // The usual case must not read all stopped hosts.
   const missing =
     isFine && state.problems.get('')?.get(name)?.ended !== null ? [] : missingInstances(state, name);
-  if (registered !== undefined) return { ...registered, missing };
+  if (registered !== undefined) return withKeys(registered, { missing });
   if (missing.length === 0) return undefined;
   const minimums = new Map(missing.flatMap(({ minPassing }) => minPassing ?? []).map((value) => [value, 1]));
   return { up: new Set(), down: new Set(), maintenance: new Set(), minimums, missing };

@@ -99,6 +99,11 @@ export function newestRows({ problems }: ProblemsState): ProblemRow[] {
   return all;
 }
 
+/** Also those that a newer problem has replaced. */
+export function allRows(state: ProblemsState): ProblemRow[] {
+  return [...state.earlierProblems.values()].concat(newestRows(state));
+}
+
 /** Where `problems` has the row of a subject. */
 export function placeOf({ node, check, serviceName }: ProblemRow['subject']): [node: string, key: string] {
   return [node, node === '' ? serviceName : check];

@@ -14,9 +14,11 @@
  * (`step`), time (`tick`) and completed work (`stored`, `applied`, …), and calls `ready()` after each input for what to do.
  * The same inputs always give the same outputs.
  */
+
 import { assert } from '../../proto/assert.ts';
 import type { Random } from '../../proto/host.ts';
 import type { HardState, Membership, RaftMessage, ServerId, SnapshotMeta } from '../../proto/raft.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 import { countOwnVote, startPreVote, stepCandidate } from './candidate.ts';
 import { completeConfig, leaseEndTicks, type RaftConfig } from './config.ts';
 import { respondToVote, stepFollower } from './follower.ts';
@@ -170,7 +172,14 @@ export class Raft {
     if (idle && !cancelFetch && committed.length === 0 && reads.length === 0) return null;
     state.reads = [];
     state.cancelsFetch = false;
-    return { ...state.messages.take(), write, committed, reads, cancelFetch, fetchSnapshot, softState };
+    return withKeys(state.messages.take(), {
+      write,
+      committed,
+      reads,
+      cancelFetch,
+      fetchSnapshot,
+      softState,
+    });
   }
 
   /** The write with this token and all earlier ones are durable. */

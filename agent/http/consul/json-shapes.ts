@@ -1,9 +1,11 @@
 /** The agent's own checks and services, and members, in the JSON form of Consul. `proto/schema/consul-shapes.ts` has the rows of the catalog. */
+
 import type { OwnService } from '../../../proto/schema/catalog.ts';
 import { rollcallStatus, shapeWeights, withTaggedAddresses } from '../../../proto/schema/consul-shapes.ts';
 import { consulStatus, type PendingStatus } from '../../../proto/schema/consul-status.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
 import type { Member } from '../../gossip/membership.ts';
 import type { CheckRun, LocalCheck } from '../../local/types.ts';
 import type { ApiCheckRun } from './agent-checks-schemas.ts';
@@ -60,8 +62,7 @@ export function shapeRun(
 
 /** For `/v1/agent/…`: `Meta` is never null, and there are no indexes. */
 export function shapeLocalService(service: OwnService, datacenter: string): ApiLocalService {
-  return {
-    ...(service.kind === '' ? {} : { Kind: service.kind }),
+  return withKeys(service.kind === '' ? {} : { Kind: service.kind }, {
     ID: service.id,
     Service: service.name,
     Tags: service.tags,
@@ -72,7 +73,7 @@ export function shapeLocalService(service: OwnService, datacenter: string): ApiL
     Weights: shapeWeights(service),
     EnableTagOverride: service.enableTagOverride,
     Datacenter: datacenter,
-  };
+  });
 }
 
 /** Serf's numbers. Serf has no state for suspects: they count as alive. */

@@ -29,6 +29,7 @@ async function readableMetrics({ access }: ApiRequest, context: RouteContext): P
   // Only a leader has these, in its own process. Counts of the rows that the token may read would hide failures from alert rules.
   const cluster = await clusterMetrics({ rpc: context.agentRpc, raftStatus: context.raftStatus });
   const all = [...(await agentMetrics(context)), ...cluster];
+  if (access.readsAll) return all;
   // `agent:read` covers this node. The leader also has values of all other nodes.
   const isReadable = ({ labels: { node, service } }: MetricValue) =>
     (!node || node === context.facts.node || access.allows('node:read', node)) &&

@@ -10,6 +10,8 @@ import { countByState, counter, gauge, type Metric, sumByState } from './metric.
 const nodeStates: readonly NodeState[] = ['alive', 'failed', 'left'];
 /** More problems than this are only counted. */
 const problemsMax = 1_000;
+/** By the names of the nodes, which the server in this process returns as the same object until one changes its state. */
+const nodeUpMetrics = new WeakMap<object, Metric>();
 
 export async function clusterMetrics({
   rpc,
@@ -58,11 +60,15 @@ async function serverMetrics(rpc: Rpc): Promise<Metric[]> {
 
 async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
   const { nodes, checks } = await rpc.call('catalog.metrics', {});
-  return [
+  const nodeUp =
+    nodeUpMetrics.get(nodes) ??
     gauge('rollcall_node_up', 'Whether a node is alive. Nodes that have left have no value.', [
       ...nodes.alive.map((node) => ({ labels: { node }, value: 1 })),
       ...nodes.failed.map((node) => ({ labels: { node }, value: 0 })),
-    ]),
+    ]);
+  nodeUpMetrics.set(nodes, nodeUp);
+  return [
+    nodeUp,
     gauge(
       'rollcall_nodes',
       'Nodes of the catalog by state.',

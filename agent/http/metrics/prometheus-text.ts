@@ -5,19 +5,27 @@ import type { Metric, MetricValue } from './metric.ts';
 
 export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8';
 
+/** The largest metric is the same object in most scrapes. */
+const texts = new WeakMap<Metric, string>();
+
 /** Leaves out metrics without values. Of values with equal labels, which Prometheus rejects, it takes the last. */
 export function* prometheusText(metrics: readonly Metric[]): Work<string> {
   let text = '';
-  for (const { name, help, type, values } of metrics) {
-    if (values.length === 0) continue;
-    const byLabels = new Map<string, number>();
-    yield* forEachSliced(values, ({ labels, value }) => byLabels.set(labelsText(labels), value));
-    text += `# HELP ${name} ${escaped(help, /[\\\n]/g)}\n# TYPE ${name} ${type}\n`;
-    yield* forEachSliced(byLabels, ([labels, value]) => {
-      text += `${name}${labels} ${numberText(value)}\n`;
-    });
+  for (const metric of metrics) {
+    if (metric.values.length === 0) continue;
+    if (!texts.has(metric)) texts.set(metric, yield* metricText(metric));
+    text += texts.get(metric);
   }
   return text;
+}
+
+function* metricText({ name, help, type, values }: Metric): Work<string> {
+  const lines = new Map<string, string>();
+  yield* forEachSliced(values, ({ labels, value }) => {
+    const series = labelsText(labels);
+    lines.set(series, `${name}${series} ${numberText(value)}\n`);
+  });
+  return `# HELP ${name} ${escaped(help, /[\\\n]/g)}\n# TYPE ${name} ${type}\n${[...lines.values()].join('')}`;
 }
 
 function labelsText(labels: MetricValue['labels']): string {

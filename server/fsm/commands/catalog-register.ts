@@ -3,7 +3,9 @@
  * anything is written. On the node of an agent only services and checks are accepted, and the agent's next anti-entropy run
  * removes those that it does not have.
  */
+
 import type { WireBody } from '../../../proto/schema/command.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
@@ -24,12 +26,11 @@ export function applyRegister(change: Change, body: Register): ApplyResult {
   for (const check of body.checks) {
     const service =
       check.serviceId === '' ? undefined : change.catalog.service(body.node.name, check.serviceId);
-    const input = {
-      ...check,
+    const input = withKeys(check, {
       node: body.node.name,
       serviceName: service?.name ?? '',
       serviceTags: service?.tags ?? [],
-    };
+    });
     putCheck(change, input, meta, 'newest');
   }
   return {};
@@ -89,16 +90,17 @@ function registerNode(change: Change, node: Register['node']): void {
 
 function enterNode(change: Change, node: Register['node']): void {
   const { skipUpdate: _, ...host } = node;
-  change.catalog.putNode({
-    ...host,
-    state: 'alive',
-    external: true,
-    life: 1,
-    incarnation: 0,
-    journalId: '',
-    revision: 0,
-    createIndex: change.index,
-    modifyIndex: change.index,
-  });
+  change.catalog.putNode(
+    withKeys(host, {
+      state: 'alive',
+      external: true,
+      life: 1,
+      incarnation: 0,
+      journalId: '',
+      revision: 0,
+      createIndex: change.index,
+      modifyIndex: change.index,
+    }),
+  );
   change.emit({ Kind: 'node.joined', Node: node.name, To: 'alive', Cause: 'operator', Life: 1 });
 }

@@ -2,11 +2,13 @@
  * Writes rows of checks and emits their events. `From` is always the status of the row before, so the events of a check form a
  * chain. Maintenance checks emit maintenance events, and serfHealth emits none.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { EventDraft } from '../../../proto/schema/event.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 
 /** A check without the time and the indexes, which the state machine adds. */
@@ -117,5 +119,5 @@ export function checkInput(
   check: Omit<CheckInput, 'node' | 'serviceName' | 'serviceTags'>,
 ): CheckInput {
   const service = check.serviceId === '' ? undefined : change.catalog.service(node, check.serviceId);
-  return { ...check, node, serviceName: service?.name ?? '', serviceTags: service?.tags ?? [] };
+  return withKeys(check, { node, serviceName: service?.name ?? '', serviceTags: service?.tags ?? [] });
 }

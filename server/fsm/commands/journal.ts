@@ -81,7 +81,7 @@ function applyRecord(change: Change<ProblemsState>, node: string, record: Journa
   const { revision } = record;
   const observedMs = observedMsOf(change, record);
   const marks = { Revision: revision, ObservedAt: new Date(observedMs).toISOString() };
-  const byAgent: EventMeta = { ...marks, Cause: 'check' };
+  const byAgent: EventMeta = { Cause: 'check', ...marks };
   const observedElapsedMs = change.state.elapsedMs - (change.timeMs - observedMs);
   const startedAgo = (check: string, agoMs: number) =>
     setIn(change.state.checkStarts, node, check, observedElapsedMs - agoMs);
@@ -90,7 +90,7 @@ function applyRecord(change: Change<ProblemsState>, node: string, record: Journa
       if (record.sinceRestartMs !== undefined && change.catalog.check(node, record.check) !== undefined) {
         startedAgo(record.check, record.sinceRestartMs);
       }
-      applyStatus(change, node, record, { ...marks, Cause: record.cause });
+      applyStatus(change, node, record, { Cause: record.cause, ...marks });
       return;
     case 'check.put':
       if (checkRowError('agent', record.check) !== null) return;
@@ -103,11 +103,11 @@ function applyRecord(change: Change<ProblemsState>, node: string, record: Journa
       return;
     case 'service.put':
       if (isReservedServiceId(record.service.id)) return;
-      if (keepsRows(change, node)) putService(change, node, record.service, { ...marks, Cause: '' });
+      if (keepsRows(change, node)) putService(change, node, record.service, { Cause: '', ...marks });
       return;
     case 'service.remove':
       if (!isReservedServiceId(record.service))
-        removeService(change, node, record.service, { ...marks, Cause: '' });
+        removeService(change, node, record.service, { Cause: '', ...marks });
       return;
     case 'lost':
       change.emit({

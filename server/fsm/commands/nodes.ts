@@ -6,6 +6,7 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { EventCause } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import type { CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
@@ -118,7 +119,7 @@ function refreshNode(change: Change, row: NodeRow, identity: AgentIdentity): Nod
     sameTexts(row.meta, host.meta);
   if (isSame) return row;
   const { settings: _, ...kept } = row;
-  const next = { ...kept, ...host, modifyIndex: change.index };
+  const next = withKeys(kept, { modifyIndex: change.index, ...host });
   change.catalog.putNode(next);
   return next;
 }

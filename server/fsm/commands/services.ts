@@ -1,6 +1,8 @@
 /** Writes rows of services and emits their events. Removing a service also removes its checks, with one event. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { type OwnService, ownService } from '../../../proto/schema/catalog.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import type { EventMeta } from './checks.ts';
 
@@ -12,12 +14,13 @@ export function writeService(change: Change, node: string, service: OwnService):
   const isSame = (key: keyof OwnService) =>
     before?.[key] === service[key] || isDeepStrictEqual(before?.[key], service[key]);
   if (ownKeys.every(isSame)) return false;
-  change.catalog.putService({
-    ...service,
-    node,
-    createIndex: before?.createIndex ?? change.index,
-    modifyIndex: change.index,
-  });
+  change.catalog.putService(
+    withKeys(service, {
+      node,
+      createIndex: before?.createIndex ?? change.index,
+      modifyIndex: change.index,
+    }),
+  );
   for (const check of change.catalog.checksOf(node)) {
     if (check.serviceId !== service.id) continue;
     const copy = { ...check, serviceName: service.name, serviceTags: service.tags };

@@ -2,8 +2,11 @@
  * Detects that a large share of a datacenter, or of the services with one tag, has failed within a short time. That is one problem and
  * not hundreds: it is notified once, and nothing is deregistered automatically while it lasts.
  */
+
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import { forEachSliced } from '../../../proto/slices/lists.ts';
+import type { Work } from '../../../proto/slices/scheduler.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { State } from '../../fsm/state.ts';
 import type { NodeExit } from '../../fsm/tables/node-exits.ts';
@@ -28,7 +31,7 @@ const outageMsMax = 24 * 3_600_000;
 
 /** The nodes of a datacenter, or those that run a service with a tag. */
 interface Members {
-  total: number;
+  readonly total: number;
   readonly failing: Set<string>;
 }
 
@@ -41,19 +44,24 @@ export interface OutageReport {
 type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages'>;
 
 /**
- * Which outages begin and end now. Reads the whole catalog, so call it only after failures, or while an outage lasts. It yields after each
- * node, so that other work can run in between.
+ * Which outages begin and end now. It reads the nodes that have a failure, and counts all nodes only for a scope in which enough of them
+ * fail. It yields often, so that other work can run in between.
  */
-export function* surveyOutages(
-  input: Input,
-  settings: OutageSettings,
-  nowMs: number,
-): Generator<void, OutageReport, void> {
-  const { outages } = input;
+export function* surveyOutages(input: Input, settings: OutageSettings, nowMs: number): Work<OutageReport> {
+  const { catalog, outages } = input;
+  const { nodeState, checkStatus } = catalog.lookups;
+  const failingByScope = new Map([...outages.keys()].map((scope) => [scope, new Set<string>()]));
+  const names = new Set([...nodeState.nodes('failed').keys(), ...checkStatus.nodes('critical').keys()]);
+  yield* forEachSliced(names, (name) => {
+    const node = catalog.node(name);
+    if (node === undefined || node.state === 'left') return;
+    for (const scope of failingScopes(input, node, nowMs - settings.withinMs))
+      failingByScope.set(scope, (failingByScope.get(scope) ?? new Set<string>()).add(name));
+  });
   const found = new Map<OutageScope, Members>();
-  for (const node of input.catalog.nodes()) {
-    if (node.state !== 'left') countNode(input, node, nowMs - settings.withinMs, found);
-    yield;
+  for (const [scope, failing] of failingByScope) {
+    if (failing.size < settings.min && !outages.has(scope)) continue;
+    found.set(scope, { total: yield* countNodes(catalog, scope), failing });
   }
   const needed = ({ total }: Members) => Math.max(settings.min, settings.share * total);
   const ended = [...outages.values()].flatMap(({ scope, startMs }) => {
@@ -91,25 +99,33 @@ function mostSpecific(
     .toSorted((a, b) => shareOf(b) - shareOf(a) || (a[0] < b[0] ? -1 : 1))[0];
 }
 
-/** Adds a node to its datacenter and its tags. It counts as failing if it has failed since the outage began, or since `fromMs`. */
-function countNode(
-  { catalog, nodeExits, outages }: Input,
-  node: NodeRow,
-  fromMs: number,
-  found: Map<OutageScope, Members>,
-): void {
-  const failures = failuresOf(catalog, node, nodeExits.get(node.name));
-  let isExplained = false;
-  for (const [scope, failedMs] of outages.size === 0 ? [] : failures) {
-    isExplained ||= failedMs >= (outages.get(scope)?.sinceMs ?? Number.POSITIVE_INFINITY);
-  }
-  for (const [scope, failedMs] of failures) {
-    const members = found.get(scope) ?? { total: 0, failing: new Set() };
-    if (members.total === 0) found.set(scope, members);
-    members.total += 1;
-    const sinceMs = outages.get(scope)?.sinceMs ?? (isExplained ? Number.POSITIVE_INFINITY : fromMs);
-    if (failedMs >= sinceMs) members.failing.add(node.name);
-  }
+/** The datacenter and tags in which the node has failed since their outage began, or since `fromMs`. */
+function failingScopes({ catalog, nodeExits, outages }: Input, node: NodeRow, fromMs: number): OutageScope[] {
+  const failures = [...failuresOf(catalog, node, nodeExits.get(node.name))];
+  const sinceMs = (scope: OutageScope, otherwiseMs: number) => outages.get(scope)?.sinceMs ?? otherwiseMs;
+  const isExplained = failures.some(([scope, failedMs]) => failedMs >= sinceMs(scope, Infinity));
+  return failures
+    .filter(([scope, failedMs]) => failedMs >= sinceMs(scope, isExplained ? Infinity : fromMs))
+    .map(([scope]) => scope);
+}
+
+/** Nodes that have left do not count. */
+function* countNodes(catalog: Catalog, scope: OutageScope): Work<number> {
+  const name = scope.slice(scope.indexOf(' ') + 1);
+  const isTag = scope === scopeOfTag(name);
+  // The index ignores case.
+  const names = isTag ? [...catalog.lookups.serviceTag.nodes(name.toLowerCase()).keys()] : catalog.names();
+  let total = 0;
+  yield* forEachSliced(names, (each) => {
+    const node = catalog.node(each);
+    if (node === undefined || node.state === 'left') return;
+    const isMember = isTag
+      ? catalog.servicesOf(each).some(({ tags }) => tags.includes(name))
+      : node.datacenter === name;
+    if (isMember) total += 1;
+  });
+  yield;
+  return total;
 }
 
 const never = Number.NEGATIVE_INFINITY;

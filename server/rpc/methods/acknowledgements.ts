@@ -7,7 +7,7 @@ import type { State } from '../../fsm/state.ts';
 import type { AckTarget } from '../../fsm/tables/acknowledgements.ts';
 import { type Incident, recordsOf } from '../../fsm/tables/notify.ts';
 import { isSigned } from '../../notify/ack-links.ts';
-import { listProblems } from '../../problems/list.ts';
+import { listOpenProblems } from '../../problems/list.ts';
 import { defineMethods } from '../method.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
@@ -25,7 +25,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       if (signature !== null && !isSigned(fsm.state.linkKey, body.incident, signature)) {
         throw new ExpectedError('BAD_REQUEST', 'This link is not valid.', { status: 403 });
       }
-      const isProblem = listProblems(fsm.state, raftNode).some(
+      const isProblem = listOpenProblems(fsm.state, raftNode).some(
         ({ id, node, check, ended }) =>
           ended === null &&
           (body.incident === ''

@@ -1,5 +1,4 @@
 import { catalogRpc } from '../../../proto/schema/rpc/catalog.ts';
-import { metricsOf } from '../../catalog/metrics.ts';
 import { refuseReservedWrite } from '../../catalog/reserved-writes.ts';
 import { catalogRead } from '../../reads/catalog.ts';
 import { defineMethods } from '../method.ts';
@@ -16,7 +15,10 @@ export const catalogMethods = defineMethods(catalogRpc, {
     access: 'servers',
     runsOn: 'any',
     idempotency: 'read',
-    handle: (_, { consensus }) => metricsOf(consensus.fsm.state.catalog),
+    handle: (_, { consensus }) => {
+      const { lookups } = consensus.fsm.state.catalog;
+      return { nodes: lookups.namesByState(), checks: lookups.checkStatus.counts() };
+    },
   },
   'catalog.versions': versionsMethod(catalogRead),
   'catalog.write': {

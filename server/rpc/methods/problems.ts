@@ -8,10 +8,13 @@ import {
   type ProblemList,
   problemsRpc,
 } from '../../../proto/schema/rpc/problems.ts';
+import type { NodeState } from '../../../proto/schema/status.ts';
 import { filterSliced, mapSliced, sortSliced } from '../../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
+import type { NodeSet } from '../../catalog/value-index.ts';
 import { notificationsOf } from '../../notify/explain.ts';
-import { listProblems } from '../../problems/list.ts';
+import { listOpenProblems } from '../../problems/list.ts';
 import { serviceCounts } from '../../problems/service-counts.ts';
 import { requireNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
@@ -64,13 +67,16 @@ export async function readProblems(
   const access = caller.access();
   const { state } = consensus.fsm;
   const now = { elapsedMs: consensus.raftNode.elapsedMs, wallMs: context.clock.wallMs() };
-  const all = listProblems(state, now);
+  const all = listOpenProblems(state, now);
   const open = all.filter((problem) => problem.ended === null && isWanted(problem));
-  const nodes = state.catalog.nodes().filter(({ name }) => access.allows('node:read', name));
-  const stoppedNodes = [...state.absentNodes.keys()].filter((name) => access.allows('node:read', name));
-  const count = (wanted: string) => nodes.filter((row) => row.state === wanted).length;
+  const countReadable = (names: NodeSet) =>
+    access.allowsAll('node:read')
+      ? names.size
+      : [...names.keys()].filter((name) => access.allows('node:read', name)).length;
+  const count = (wanted: NodeState) => countReadable(state.catalog.lookups.nodeState.nodes(wanted));
+  const alive = count('alive');
   const counts = {
-    nodes: { alive: count('alive'), expected: count('alive') + count('failed') + stoppedNodes.length },
+    nodes: { alive, expected: alive + count('failed') + countReadable(state.absentNodes) },
     services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
   };
   if (open.length === 0) return { problems: [], ...counts };
@@ -85,10 +91,9 @@ function* openProblems(
   notifications: ReturnType<typeof notificationsOf>,
 ): Work<ListedProblem[]> {
   const readable = yield* filterSliced(open, (problem) => canRead(access, problem));
-  const listed = yield* mapSliced(readable, (problem) => ({
-    ...withReadableCauses(access, problem),
-    ...notifications(problem),
-  }));
+  const listed = yield* mapSliced(readable, (problem) =>
+    withKeys(withReadableCauses(access, problem), notifications(problem)),
+  );
   return yield* sortSliced(listed, (a, b) => a.severity.localeCompare(b.severity) || b.sinceMs - a.sinceMs);
 }
 

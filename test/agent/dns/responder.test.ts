@@ -256,7 +256,15 @@ test('with allow_stale: false, only the leader answers', async () => {
   expect((await dns.ask('web.service.consul')).rcode).toBe('SERVFAIL');
 });
 
-test('a flood of queries is answered without more than 64 queries to the servers at once', async () => {
+test('a proxy that starts and asks for 500 services at once gets no SERVFAIL', async () => {
+  const dns = await DnsHarness.create();
+  const names = Array.from({ length: 500 }, (_, at) => `s${at}`);
+  for (const name of names) dns.node(`host-${name}`, '10.0.0.1', { name, port: 80 });
+  const answers = await Promise.all(names.map((name) => dns.ask(`${name}.service.consul`)));
+  expect(new Set(answers.map(({ rcode }) => rcode))).toEqual(new Set(['NOERROR']));
+});
+
+test('a flood of queries is answered without more than 512 queries to the servers at once', async () => {
   const dns = await DnsHarness.create();
   let release = () => {};
   const released = new Promise<void>((resolve) => {
@@ -269,7 +277,7 @@ test('a flood of queries is answered without more than 64 queries to the servers
   const answers = Array.from({ length: 2_000 }, (_, i) => dns.ask(`x${i}.service.consul`));
   const equal = Array.from({ length: 100 }, () => dns.ask('x1.service.consul'));
   expect((await answers[1_999]!).rcode).toBe('SERVFAIL');
-  expect(dns.queries).toHaveLength(64);
+  expect(dns.queries).toHaveLength(512);
   release();
   const codes = new Set((await Promise.all([...answers, ...equal])).map(({ rcode }) => rcode));
   expect([...codes]).toEqual(['SERVFAIL']);

@@ -18,7 +18,6 @@ import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { runAtOnce } from '../../../proto/slices/scheduler.ts';
-import { metricsOf } from '../../../server/catalog/metrics.ts';
 import { type PageLimits, StoredEvent } from '../../../server/events/event-cache.ts';
 import { EventIndex } from '../../../server/events/event-index.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
@@ -177,8 +176,10 @@ export class FakeServer implements Rpc {
         const rows = runAtOnce(applySelection(calls.query, result.rows));
         return { ...this.#standing(result.index), ...result, rows };
       }
-      case 'catalog.metrics':
-        return metricsOf(this.#fsm.state.catalog);
+      case 'catalog.metrics': {
+        const { lookups } = this.#fsm.state.catalog;
+        return { nodes: lookups.namesByState(), checks: lookups.checkStatus.counts() };
+      }
       case 'catalog.versions': {
         const { state } = this.#fsm;
         const versions = (params as RpcCalls['catalog.versions']['params']).queries

@@ -1,6 +1,7 @@
 /**
  * A cluster of rollcall and one of Consul with the same configuration, for the benchmarks of this folder. `CONSUL` is the path of the
- * program; the default is the `consul` in PATH. `.ci/install-consul` gets version 1.8.7.
+ * program; the default is the `consul` in PATH. `.ci/install-consul` gets version 1.8.7. With `CHECKOUT`, the path of another built
+ * checkout, `withClusters` compares with that instead.
  */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -15,6 +16,8 @@ import type { LoadResult } from '../support/raw-client.ts';
 
 const ownTree = fileURLToPath(new URL('../../../..', import.meta.url));
 const consul = process.env.CONSUL ?? 'consul';
+const checkout = process.env.CHECKOUT;
+const peerName = checkout ?? 'consul';
 const servers = 3;
 const portsPerAgent = 4;
 
@@ -128,14 +131,17 @@ export class Cluster {
 
 /** Runs a benchmark with both clusters, rollcall first. Without Consul, it only prints the reason. */
 export async function withClusters(run: (clusters: readonly Cluster[]) => Promise<void>): Promise<void> {
-  const version = spawnSync(consul, ['version'], { encoding: 'utf8' });
-  if (version.status !== 0) {
+  const version = checkout ?? spawnSync(consul, ['version'], { encoding: 'utf8' }).stdout?.split('\n')[0];
+  if (!version) {
     console.log(`skipped: ${consul} cannot be run; set CONSUL to the path of a Consul binary`);
     return;
   }
-  console.log(`${version.stdout.split('\n')[0]}, ${machineLine()}`);
+  console.log(`${version}, ${machineLine()}`);
   const folder = await mkdtemp(join(tmpdir(), 'rollcall-bench-'));
-  const clusters = [new Cluster('rollcall', folder, 17_000), new Cluster('consul', folder, 18_000)];
+  const clusters = [
+    new Cluster('rollcall', folder, 17_000),
+    new Cluster(checkout ? 'rollcall' : 'consul', folder, 18_000, { tree: checkout }),
+  ];
   try {
     for (const cluster of clusters) await cluster.start();
     await run(clusters);
@@ -172,7 +178,9 @@ export async function put({ port }: Pick<Agent, 'port'>, path: string, body: unk
 export function printRatio(what: string, unit: string, values: readonly (readonly number[])[]): void {
   const [own = 0, peer = 0] = values.map(median);
   const format = (value: number) => `${Number(value.toPrecision(3))}${unit}`;
-  console.log(`${what}: rollcall ${format(own)}, consul ${format(peer)}, ratio ${(own / peer).toFixed(2)}`);
+  console.log(
+    `${what}: rollcall ${format(own)}, ${peerName} ${format(peer)}, ratio ${(own / peer).toFixed(2)}`,
+  );
 }
 
 export function printLoad(what: string, results: readonly (readonly LoadResult[])[]): void {
@@ -180,6 +188,8 @@ export function printLoad(what: string, results: readonly (readonly LoadResult[]
   printRatio(what, '/s', column('perSecond'));
   printRatio(`${what}, p99`, ' ms', column('p99Ms'));
   if (results.flat().some(({ failures }) => failures > 0)) {
-    console.log(`${what}: failed requests of rollcall and Consul: ${JSON.stringify(column('failures'))}`);
+    console.log(
+      `${what}: failed requests of rollcall and ${peerName}: ${JSON.stringify(column('failures'))}`,
+    );
   }
 }

@@ -249,10 +249,16 @@ async function oneChange(run: Run): Promise<void> {
     await allAfter(0);
     await change();
     const rounds = 3;
-    const { usedMs } = await cpuDuring(cluster.servers, async () => {
+    const idle = await cpuDuring(cluster.servers, () => pause(run.durationMs * 2));
+    const { usedMs, wallMs } = await cpuDuring(cluster.servers, async () => {
       for (let round = 0; round < rounds; round++) await change();
     });
-    run.report('CPU of the servers until all agents have answered, ms', usedMs / rounds);
+    run.report('time until all agents have answered, ms', wallMs / rounds);
+    run.report('CPU of the servers in that time, ms', usedMs / rounds);
+    run.report(
+      'their CPU in as much time without a change, ms',
+      ((idle.usedMs / idle.wallMs) * wallMs) / rounds,
+    );
   } finally {
     readers.stop();
   }

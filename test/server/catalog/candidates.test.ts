@@ -5,7 +5,6 @@ import { Access, fullAccess } from '../../../proto/acl/access.ts';
 import { Authorizer } from '../../../proto/acl/authorizer.ts';
 import type { CatalogQuery, CatalogRows, CatalogSelection } from '../../../proto/rpc.ts';
 import { runAtOnce } from '../../../proto/slices/scheduler.ts';
-import { metricsOf } from '../../../server/catalog/metrics.ts';
 import { emptyState } from '../../../server/fsm/state.ts';
 import { catalogRead } from '../../../server/reads/catalog.ts';
 import { resultOf, selectedRows } from '../../../server/reads/read.ts';
@@ -225,11 +224,11 @@ test('addresses, node names in any case and counters agree with a scan', () => {
       services: model.services.filter((row) => row.address === address),
       checks: [],
     });
-    const metrics = metricsOf(model.catalog);
+    const { lookups } = model.catalog;
     const counts = new Map<string, number>();
     for (const { status } of model.checks) counts.set(status, (counts.get(status) ?? 0) + 1);
-    same(new Map(metrics.checks), counts);
-    for (const [state, names] of Object.entries(metrics.nodes)) {
+    same(new Map(lookups.checkStatus.counts()), counts);
+    for (const [state, names] of Object.entries(lookups.namesByState())) {
       same(
         names.toSorted(),
         model.nodes.filter((row) => row.state === state).map(({ name }) => name),

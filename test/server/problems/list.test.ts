@@ -1,6 +1,10 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { notificationsOf } from '../../../server/notify/explain.ts';
+import { listOpenProblems, listProblems } from '../../../server/problems/list.ts';
 import { newestRows, problemRow } from '../../../server/problems/state.ts';
+import { settingsOf } from '../notify/scenario.ts';
 import { ProblemsHarness } from './harness.ts';
 
 function randomStep(cluster: ProblemsHarness, step: number): void {
@@ -48,6 +52,22 @@ test('in a random history the list agrees with the catalog, and with a server th
     for (const row of newestRows(cluster.fsm.state)) problemRow.parse(row);
   }
   expect(other.events).toEqual(cluster.events);
+});
+
+test('leaving out the ended problems does not change why an open one is not notified', () => {
+  const cluster = new ProblemsHarness();
+  const config = notifyConfigOf(settingsOf({ receiver: 'ops' }));
+  for (let step = 0; step < 1_500; step++) {
+    randomStep(cluster, step);
+    const { state } = cluster.fsm;
+    const now = { elapsedMs: cluster.elapsedMs, wallMs: cluster.timeMs };
+    const [short, whole] = [listOpenProblems, listProblems].map((list) => {
+      const problems = list(state, now);
+      const explain = notificationsOf(state, problems, config, now);
+      return problems.filter(({ ended }) => ended === null).map((each) => [each.id, explain(each)]);
+    });
+    expect(short).toEqual(whole);
+  }
 });
 
 test('a receiver that cannot be reached is a critical problem of the servers', () => {

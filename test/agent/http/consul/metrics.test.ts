@@ -100,3 +100,13 @@ test('an overloaded leader refuses the scrape instead of leaving out its problem
   const response = await api.request('/metrics');
   expect([response.status, response.header('retry-after')]).toEqual([429, '1']);
 });
+
+test('a scrape after a change of the nodes does not repeat the nodes of the scrape before', async () => {
+  const api = await startApi(leads);
+  const nodesUp = async () => (await api.request('/metrics')).text.match(/^rollcall_node_up.*/gm);
+  api.server.flap('a', 'critical', 1);
+  const before = await nodesUp();
+  expect(await nodesUp()).toEqual(before);
+  api.server.flap('b', 'critical', 1);
+  expect(await nodesUp()).toEqual([...before!, 'rollcall_node_up{node="b"} 1']);
+});
