@@ -158,7 +158,7 @@ function isUnconfirmed({
   return uptimeMs === null || uptimeMs + transitMs < (absence.untilAgoMs ?? 0);
 }
 
-/** The times of an observer that was cut off are those of the cut. Then only the start of the agent is known. */
+/** The times of an observer that was cut off are those of the cut. Then only the agent's own times are known. */
 function timesToWrite(facts: AbsenceFacts) {
   const { absence, answers, uptimeMs, wallMs } = facts;
   const times = timesOf(facts);
@@ -177,15 +177,21 @@ function timesToWrite(facts: AbsenceFacts) {
   // The node was back among the servers long before the observer noticed it, or one of them never missed it.
   const wasCutOff =
     (uptimeMs > earlyAgoMs && (hadLeader || isSeenSince(earlyAgoMs))) || isSeenSince(absence.fromAgoMs);
-  if (wasCutOff) return { goneMs: startedMs, returnedMs: startedMs };
-  // The observer was cut off before the crash, which came within one interval after the agent last stored its time.
+  // A crash comes within one interval after the agent last stored its time.
+  const crashedByMs = (storedAgoMs: number) => Math.min(startedMs, timeOf(storedAgoMs - saveTimeMs, wallMs));
+  if (wasCutOff) {
+    // The server that saw the node all the time may have been cut off itself, so a long outage is kept.
+    const storedAgoMs = facts.earlierRuns.map(({ untilAgoMs }) => untilAgoMs);
+    const crashedMs = storedAgoMs.length === 0 ? startedMs : crashedByMs(Math.min(...storedAgoMs));
+    return { goneMs: Math.min(startedMs, Math.max(times.goneMs, crashedMs)), returnedMs: startedMs };
+  }
+  // The observer was cut off before the crash.
   const run = facts.earlierRuns.find(
     ({ fromAgoMs, untilAgoMs }) =>
       fromAgoMs > absence.fromAgoMs && untilAgoMs < absence.fromAgoMs - transitMs,
   );
   if (run === undefined) return times;
-  const goneMs = Math.min(startedMs, times.returnedMs, timeOf(run.untilAgoMs - saveTimeMs, wallMs));
-  return { ...times, goneMs };
+  return { ...times, goneMs: Math.min(times.returnedMs, crashedByMs(run.untilAgoMs)) };
 }
 
 function timesOf(facts: AbsenceFacts) {

@@ -240,6 +240,20 @@ test('a quick restart is not dated by an observer that had the node as failed wh
   expect(events.map(({ ObservedAt }) => agoOf(ObservedAt))).toEqual([11_000, 11_000]);
 });
 
+test('a long outage keeps its length although a server that was cut off saw the node all the time', async () => {
+  const probe: typeof context.probe = async (...args) => ({
+    ...(await context.probe(...args)),
+    observation: observed('web', { state: 'alive', fromAgoMs: 100_000 }),
+  });
+  const uptime = async () => ({
+    runningMs: 11_000,
+    earlierRuns: [{ fromAgoMs: 500_000, untilAgoMs: 65_000 }],
+  });
+  await new PastAbsences({ ...context, probe, uptime }).receive([absenceOf(55_000, 9_500)], false);
+  const events = harness.events.filter(({ Cause }) => Cause === 'late');
+  expect(events.map(({ ObservedAt }) => agoOf(ObservedAt))).toEqual([50_000, 11_000]);
+});
+
 test('a crash is not dated before the time at which its agent is known to have run (system seed 826)', async () => {
   const uptime = async () => ({
     runningMs: 11_000,
