@@ -8,7 +8,12 @@ const report =
   reportFolder && reportName ? { outputFile: { json: join(reportFolder, `${reportName}.json`) } } : {};
 
 const suites = 'test/**/*.test.ts';
-const realProcesses = 'test/e2e/**/*.test.ts';
+const isLongRun = Boolean(process.env.ROLLCALL_LONG_ROUNDS);
+/** Each file gets its own process: those that start agents or peers, and one that looks into V8. */
+const realProcesses = [
+  'test/{e2e,interop,torture}/**/*.test.ts',
+  'test/server/catalog/hidden-classes.test.ts',
+];
 /** Clusters of real processes that take long. CI runs them; most cases are in `test/sim` as well, in virtual time. */
 const longRounds = [
   'chaos/chaos',
@@ -30,15 +35,25 @@ const longRounds = [
   'transitions',
   'user-events',
   'web-page',
+  'wrong-input',
 ].map((name) => `test/e2e/${name}.test.ts`);
 /** Other slow files, which also run only in CI. */
 const longSuites = [
   'agent/quiet',
+  'interop/dns',
   'interop/gossip',
   'interop/nomad',
   'interop/services',
   'mutants/mutants',
+  'server/notify/outage-replay',
+  'sim/gossip/lifeguard',
+  'sim/servers/raft-seeds-2',
+  'sim/servers/raft-small-batches',
+  'sim/system/absences',
+  'sim/system/blocked-port',
+  'torture/torture',
 ].map((name) => `test/${name}.test.ts`);
+const leftOut = isLongRun ? [] : [...longRounds, ...longSuites];
 
 export default defineConfig({
   test: {
@@ -47,6 +62,7 @@ export default defineConfig({
     // Real processes take their time on a busy machine; what hangs is found all the same.
     testTimeout: 300_000,
     hookTimeout: 240_000,
+    expect: { poll: { timeout: 60_000 } },
     reporters: reportFolder && reportName ? ['default', 'json'] : ['default'],
     ...report,
     projects: [
@@ -55,7 +71,7 @@ export default defineConfig({
         test: {
           name: 'suites',
           include: [suites],
-          exclude: [realProcesses, ...(process.env.ROLLCALL_LONG_ROUNDS ? [] : longSuites)],
+          exclude: [...realProcesses, ...leftOut],
           // Files of one worker share its modules: loading them for each file took more than half of the time.
           isolate: false,
           setupFiles: ['test/setup.ts'],
@@ -65,11 +81,11 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'e2e',
-          include: [realProcesses],
-          exclude: process.env.ROLLCALL_LONG_ROUNDS ? [] : longRounds,
+          include: realProcesses,
+          exclude: leftOut,
           // CI's machine may stand still for seconds under a cluster of real processes. Only these tests get a second
           // try there, and the closing report lists each one that needed it.
-          retry: process.env.CI ? 1 : 0,
+          retry: isLongRun ? 1 : 0,
         },
       },
     ],

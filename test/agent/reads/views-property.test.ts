@@ -218,5 +218,4 @@ test.each(Array.from({ length: seeds }, (_, seed) => seed))(
     await wait(Promise.all(watchers));
     expect(Math.min(changes.called, changes.streamed)).toBeGreaterThan(50);
   },
-  60_000,
 );

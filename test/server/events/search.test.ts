@@ -6,8 +6,11 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { Catalog } from '../../../server/catalog/catalog.ts';
 import { EventIndex } from '../../../server/events/event-index.ts';
 import { searchEvents } from '../../../server/events/search.ts';
-import { realClock as clock } from '../../agent/http/real-clock.ts';
+import { realClock } from '../../agent/http/real-clock.ts';
 import { syntheticLog, timeOf } from './synthetic-log.ts';
+
+/** A search ends after a second of computing, which a busy machine must not cause here. */
+const clock = { ...realClock, nowMs: () => 0 };
 
 async function indexed(last: number, fieldsOf: (offset: number) => Partial<HealthEvent>) {
   const log = syntheticLog(last, fieldsOf);

@@ -1,5 +1,7 @@
 /** Some random histories. `npm run sim -- --history --seed 1 --seeds 10000` runs more. */
+
 import { expect, test } from 'vitest';
+import { isLongRun } from '../servers/test-seeds.ts';
 import { randomHistory } from './random-history.ts';
 import { runHistory } from './run-history.ts';
 
@@ -8,7 +10,7 @@ const pastFailures = [2425, 2709, 5011, 5197, 5370, 7653];
 
 test('receivers are told what is wrong in random histories, and nothing else', async () => {
   const kinds = new Set<string>();
-  for (const seed of [...Array(200).keys(), ...pastFailures]) {
+  for (const seed of [...Array(isLongRun ? 200 : 40).keys(), ...pastFailures]) {
     const { violations, messages } = await runHistory(randomHistory(seed, 600));
     expect(violations, `repeat with: npm run sim -- --history --seed ${seed}`).toEqual([]);
     for (const { kind } of messages) kinds.add(kind);

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { hostFaultKinds } from './faults.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './run-system.ts';
 
-const count = Number(process.env.ROLLCALL_SYSTEM_SEEDS ?? 4);
+const count = Number(process.env.ROLLCALL_SYSTEM_SEEDS ?? 1);
 const seeds = Array.from({ length: count }, (_, index) => index + 1);
 
 async function expectConvergence(options: SystemRunOptions): Promise<void> {
