@@ -2,10 +2,12 @@
  * The results of catalog queries for DNS. Each query asks a server, unless queries are frequent: then one call confirms all results
  * in use. A result that was not confirmed recently is not current, whatever the reason, so no failure can go unnoticed.
  */
+
 import { LRUCache } from 'lru-cache';
-import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { CatalogAnswer, CatalogQuery, CatalogRows, ReadOptions, Rpc } from '../../proto/rpc.ts';
+import { Admission } from '../../proto/slices/admission.ts';
 import { catalogRows } from '../reads/catalog-rows.ts';
 import { currentVersions } from '../reads/versions.ts';
 import { Views } from '../reads/views.ts';
@@ -45,8 +47,10 @@ interface Entry<Item = unknown> extends Read<Item>, Pick<CatalogAnswer, 'logId' 
 const callTimeoutMs = 2_000;
 /** If the cache has an answer, it is used when no server has answered within this time. */
 const cachedAfterMs = 250;
-/** Limit for pending queries to the servers. Further ones are answered from the cache, or fail. A proxy that starts asks for hundreds of names at once. */
-const callsMax = 512;
+/** Queries that this agent has at the servers at one time. A server handles all that arrive together in one turn. */
+const callsMax = 64;
+/** A proxy that starts asks for hundreds of names at once. Further queries are answered from the cache, or fail. */
+const waitingMax = 512;
 /** Limit for cached nodes and instances, of some hundred bytes each. */
 export const itemsMax = 50_000;
 const emptyResultsMax = 2_000;
@@ -61,6 +65,7 @@ export class ResultCache {
   readonly #options: ResultCacheOptions;
   readonly #views: Views<CatalogRows>;
   readonly #rate: QueryRate;
+  readonly #admission: Admission;
   readonly #calls = new Map<string, Promise<Read<unknown>>>();
   readonly #results = new LRUCache<string, Entry>({
     maxSize: itemsMax,
@@ -75,10 +80,11 @@ export class ResultCache {
   constructor(options: ResultCacheOptions) {
     this.#options = options;
     this.#views = new Views(options.clock, catalogRows);
+    this.#admission = new Admission(options.clock, callsMax, waitingMax, callTimeoutMs);
     this.#rate = new QueryRate(options.clock);
   }
 
-  /** `key` is equal for equal `query` and `select`. Rejects with BUSY or the error of the servers if no earlier result may be used. */
+  /** `key` is equal for equal `query` and `select`. Rejects with TOO_MANY_READS or the error of the servers if no earlier result may be used. */
   async read<Item>(
     key: string,
     query: CatalogQuery,
@@ -129,8 +135,9 @@ export class ResultCache {
   #call<Item>(key: string, query: CatalogQuery, select: (rows: CatalogRows) => Item[]): Promise<Read<Item>> {
     const pending = this.#calls.get(key);
     if (pending !== undefined) return pending as Promise<Read<Item>>;
-    if (this.#calls.size >= callsMax) return Promise.reject(new ExpectedError('BUSY'));
-    const call = this.#load(key, query, select).finally(() => this.#calls.delete(key));
+    const call = this.#admission
+      .run(1, () => this.#load(key, query, select))
+      .finally(() => this.#calls.delete(key));
     this.#calls.set(key, call);
     return call;
   }

@@ -1,17 +1,33 @@
-/** Changes of the catalog replace all rows that a result has of a node. */
+/** Changes of the catalog replace all rows that a result has of a node, or in the list of service names, of a service. */
 import type { CatalogRows } from '../../proto/rpc.ts';
 import type { RowFormat } from './views.ts';
 
 export const catalogRows: RowFormat<CatalogRows> = {
-  count: ({ nodes, services, checks }) => nodes.length + services.length + checks.length,
+  count: ({ nodes, services, checks, serviceNames = [] }) =>
+    nodes.length + services.length + checks.length + serviceNames.length,
   replace(rows, keys, added) {
     const removed: unknown[] = [];
+    if (rows.serviceNames !== undefined) {
+      const serviceNames = replaceSorted(
+        rows.serviceNames,
+        keys,
+        added.serviceNames ?? [],
+        ({ name }) => name,
+        removed,
+      );
+      return { rows: { ...rows, serviceNames }, removed };
+    }
     const nodes = replaceSorted(rows.nodes, keys, added.nodes, ({ name }) => name, removed);
     const services = replaceSorted(rows.services, keys, added.services, ({ node }) => node, removed);
     const checks = replaceSorted(rows.checks, keys, added.checks, ({ node }) => node, removed);
     return { rows: { nodes, services, checks }, removed };
   },
-  list: ({ nodes, services, checks }) => [...nodes, ...services, ...checks],
+  list: ({ nodes, services, checks, serviceNames = [] }) => [
+    ...nodes,
+    ...services,
+    ...checks,
+    ...serviceNames,
+  ],
 };
 
 /** All three lists are sorted by key. Appends the replaced rows to `removed`. */

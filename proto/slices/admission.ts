@@ -1,4 +1,4 @@
-/** Limits how many large reads are in progress. The others wait, and are rejected when that takes too long. */
+/** Limits how many reads are in progress. The others wait, and are rejected when that takes too long. */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
 
@@ -12,14 +12,16 @@ interface Waiter {
 export class Admission {
   readonly #clock: Clock;
   readonly #waitingMax: number;
+  readonly #waitMs: number;
   readonly #waiting = new Set<Waiter>();
   #free: number;
 
   /** `capacity` is the highest sum of the weights of running tasks. */
-  constructor(clock: Clock, capacity: number, waitingMax: number) {
+  constructor(clock: Clock, capacity: number, waitingMax: number, waitMs = admissionWaitMs) {
     this.#clock = clock;
     this.#free = capacity;
     this.#waitingMax = waitingMax;
+    this.#waitMs = waitMs;
   }
 
   /** A light task may pass heavy ones that wait. Rejects with TOO_MANY_READS, or with the error of `task`. */
@@ -37,7 +39,7 @@ export class Admission {
   #wait(weight: number): Promise<void> {
     if (this.#waiting.size >= this.#waitingMax) throw new ExpectedError('TOO_MANY_READS');
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.after(admissionWaitMs, () => {
+      const timer = this.#clock.after(this.#waitMs, () => {
         this.#waiting.delete(waiter);
         reject(new ExpectedError('TOO_MANY_READS'));
       });

@@ -205,7 +205,7 @@ export class Catalog {
   #serviceChanged({ node, name }: ServiceRow, index: number): void {
     const exists = this.#hasService(name);
     this.#changedNodes.add(node);
-    this.indexes.change('services', index);
+    this.indexes.change('services', index, true, name);
     this.indexes.change(topicOf('node', node), index, this.#nodes.has(node));
     // The first instance can replace all rows: until then, queries may have found a service whose name differs in case.
     const key = this.lookups.serviceName.nodes(name).size > 1 ? node : undefined;

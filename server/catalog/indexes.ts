@@ -39,7 +39,7 @@ export class Indexes {
     return [...keys].sort();
   }
 
-  /** `exists`: whether the topic still has rows. `key`: only the rows of this key have changed; in the catalog, of this node. */
+  /** `exists`: whether the topic still has rows. `key`: only the rows of this key have changed; in the catalog, of this node, and in the topic `services`, of this service name. */
   change(topic: string, index: number, exists = true, key?: string): void {
     this.#recent.add(topic, this.of(topic), exists ? key : undefined);
     this.#changed.add(topic);

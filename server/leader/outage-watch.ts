@@ -3,8 +3,8 @@
  * and looks at the catalog only when there are enough of them, or while an outage lasts.
  */
 import { isExpected } from '../../proto/errors.ts';
+import { TimeSlices } from '../../proto/filter/time-slices.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import type { StoredEvent } from '../events/event-cache.ts';
 import type { EventLog } from '../events/event-log.ts';
@@ -42,8 +42,23 @@ export function watchOutages(leader: LeaderContext, signal: AbortSignal): Promis
     const isLasting = state().outages.size > 0 && nowMs - surveyedMs >= lastingMs;
     if (!mayBegin && !isLasting) return;
     surveyedMs = nowMs;
-    await write(leader, await runSliced(clock, surveyOutages(state(), settings, nowMs)), settings);
+    await write(leader, await survey(leader, settings, nowMs), settings);
   });
+}
+
+/** Not with `runSliced`: an outage wakes all watchers, and this must not wait behind their reads. */
+async function survey(
+  { clock, state }: LeaderContext,
+  settings: OutageSettings,
+  nowMs: number,
+): Promise<OutageReport> {
+  const slices = new TimeSlices(clock);
+  const steps = surveyOutages(state(), settings, nowMs);
+  for (;;) {
+    const step = slices.run(() => steps.next());
+    if (step.done) return step.value;
+    await slices.next();
+  }
 }
 
 async function write(

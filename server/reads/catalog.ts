@@ -32,14 +32,22 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
   count,
   onlyService: ({ catalog }, query) =>
     'name' in query && catalog.findServiceName(query.name) === query.name ? query.name : undefined,
-  rowsOfKeys: ({ catalog }, query, access, nodes) => {
+  rowsOfKeys: ({ catalog }, query, access, keys) => {
+    if (query.of === 'serviceNames' && query.select === undefined) {
+      const changed = new Set(keys);
+      const serviceNames = catalog.serviceNames().filter(({ name }) => changed.has(name));
+      return {
+        rows: { nodes: [], services: [], checks: [], serviceNames },
+        keys: keys.filter((name) => access.allows('service:read', name)),
+      };
+    }
     if (!listsByNode.has(query.of)) return null;
     // The names of the nodes would show where a hidden service runs.
     const services = 'name' in query ? [query.name, catalog.findServiceName(query.name)] : [];
     if (!services.every((name) => access.allows('service:read', name))) return null;
     return {
-      rows: rowsOfNodes(catalog, query, nodes),
-      keys: nodes.filter((name) => access.allows('node:read', name)),
+      rows: rowsOfNodes(catalog, query, keys),
+      keys: keys.filter((name) => access.allows('node:read', name)),
     };
   },
 };

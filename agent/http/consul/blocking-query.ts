@@ -2,6 +2,7 @@
  * Reads the catalog with Consul's consistency modes and blocking queries (`?stale`, `?consistent`, `?index=`, `?wait=`). Every response also
  * has the offset of the last event that its rows include: a client that follows the event log from there misses nothing.
  */
+
 import { anonymousId } from '../../../proto/acl/access.ts';
 import { allRows, wholeService } from '../../../proto/acl/read-rights.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -17,6 +18,7 @@ import type {
 import { Admission } from '../../../proto/slices/admission.ts';
 import { runStep } from '../../../proto/slices/scheduler.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
+import { catalogRows } from '../../reads/catalog-rows.ts';
 import { type Blocking, TableReader } from '../../reads/table-reader.ts';
 import { error500 } from '../consul-errors.ts';
 import type { HttpContext } from '../context.ts';
@@ -85,7 +87,8 @@ export class CatalogReader {
     const isCached = isCacheable(request);
     const answer = await this.read(request, query, (found) => {
       // An empty list of checks gets a new index when its node or service is removed.
-      if (!isCached || !showsPart(request, query, found)) return countRows(found.rows) === 0 ? '' : undefined;
+      if (!isCached || !showsPart(request, query, found))
+        return catalogRows.count(found.rows) === 0 ? '' : undefined;
       return this.#responses
         .get(cacheKey(request, found), this.#versionOf(found), () => this.encode(request, found.rows, toJson))
         .then((body) => body.digest());
@@ -119,7 +122,7 @@ export class CatalogReader {
     const { clock } = this.#context;
     const encode = async () =>
       encodeJson(clock, await runStep(clock, () => toJson(rows)), request.has('pretty'));
-    return countRows(rows) < manyRows ? encode() : this.#largeBodies.run(1, encode);
+    return catalogRows.count(rows) < manyRows ? encode() : this.#largeBodies.run(1, encode);
   }
 
   #versionOf({ epoch, index, rows }: CatalogAnswer): string {
@@ -142,10 +145,6 @@ function showsPart(request: ApiRequest, query: CatalogQuery, { rights }: Catalog
   if (selectionParams.some((name) => request.has(name))) return true;
   // Some clients take a new index of `catalog/services` as the sign that any instance has changed.
   return query.of !== 'serviceNames' && rights !== allRows && rights !== wholeService;
-}
-
-function countRows({ nodes, services, checks, serviceNames = [] }: CatalogRows): number {
-  return nodes.length + services.length + checks.length + serviceNames.length;
 }
 
 /** With other parameters, the response may depend on more than the rows of its query. */

@@ -264,7 +264,7 @@ test('a proxy that starts and asks for 500 services at once gets no SERVFAIL', a
   expect(new Set(answers.map(({ rcode }) => rcode))).toEqual(new Set(['NOERROR']));
 });
 
-test('a flood of queries is answered without more than 512 queries to the servers at once', async () => {
+test('a flood of queries is answered without more than 64 queries to the servers at once', async () => {
   const dns = await DnsHarness.create();
   let release = () => {};
   const released = new Promise<void>((resolve) => {
@@ -277,7 +277,7 @@ test('a flood of queries is answered without more than 512 queries to the server
   const answers = Array.from({ length: 2_000 }, (_, i) => dns.ask(`x${i}.service.consul`));
   const equal = Array.from({ length: 100 }, () => dns.ask('x1.service.consul'));
   expect((await answers[1_999]!).rcode).toBe('SERVFAIL');
-  expect(dns.queries).toHaveLength(512);
+  expect(dns.queries).toHaveLength(64);
   release();
   const codes = new Set((await Promise.all([...answers, ...equal])).map(({ rcode }) => rcode));
   expect([...codes]).toEqual(['SERVFAIL']);

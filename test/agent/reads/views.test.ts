@@ -5,6 +5,7 @@ import { TableReader } from '../../../agent/reads/table-reader.ts';
 import { Views } from '../../../agent/reads/views.ts';
 import { fullAccess } from '../../../proto/acl/access.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
+import { serviceOf } from '../../server/fsm-harness.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { FakeServer } from '../http/fake-server.ts';
@@ -43,6 +44,38 @@ test('a repeated read gets only changed rows, until its view expires', async () 
   expect(await read()).toBe(1);
   clock.runFor(60_000);
   expect(await read()).toBe(40);
+});
+
+test('after a deployment, the list of services gets only the name that has changed', async () => {
+  const server = new FakeServer();
+  const node = { id: '', address: '10.0.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
+  const register = (name: string, tag: string) =>
+    server.apply({
+      kind: 'catalog.register',
+      v: 1,
+      node: { name: 'a', skipUpdate: false, ...node },
+      service: serviceOf(name, { name, tags: [tag] }),
+      checks: [],
+    });
+  for (let n = 0; n < 40; n++) register(`shop-${n}`, 'v1');
+  const views = new Views(new VirtualClock(), catalogRows);
+  const params = { query: { of: 'serviceNames' }, ...options } as const;
+  const read = async () => {
+    let sent: unknown;
+    const { rows } = await views.read('a', async (have) => {
+      const answer = await server.call('catalog.query', { have, ...params });
+      sent = answer.rows.serviceNames;
+      return answer;
+    });
+    expect(rows).toEqual((await server.call('catalog.query', params)).rows);
+    return sent;
+  };
+  await read();
+  await read();
+  register('shop-7', 'v2');
+  expect(await read()).toEqual([{ name: 'shop-7', tags: ['v2'] }]);
+  server.apply({ kind: 'catalog.deregister', v: 1, node: 'a', serviceId: 'shop-8', checkId: '' });
+  expect(await read()).toEqual([]);
 });
 
 test('a view keeps its rows when a change is outside of its filter', async () => {

@@ -1,6 +1,7 @@
 /** The measurements of `run.ts`. */
 import { setMaxListeners } from 'node:events';
 import { readFile, rm } from 'node:fs/promises';
+import { setPriority } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Agent, type Cluster, host } from '../consul/cluster.ts';
 import type { Block } from '../support/block-meter.ts';
@@ -227,6 +228,8 @@ async function manyAgents({ cluster, agents }: Run): Promise<readonly Agent[]> {
     const length = Math.min(4, agents - cluster.clients.length);
     await Promise.all(Array.from({ length }, () => cluster.addClient()));
   }
+  // In production, a server does not wait for a core because a hundred agents are busy.
+  for (const { program } of cluster.clients) setPriority(program.pid, 19);
   return cluster.clients;
 }
 
