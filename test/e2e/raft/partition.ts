@@ -128,7 +128,9 @@ export class Partition {
 
   async #accept(client: Socket, to: Host, port: number): Promise<void> {
     client.on('error', () => {});
-    const from = await this.#ownerOf(client);
+    let from: Host | null = null;
+    // While other connections open and close, a read of `/proc/net/tcp` can miss a line. No partition would cut that connection.
+    for (let tries = 0; from === null && tries < 3; tries++) from = await this.#ownerOf(client);
     if (client.destroyed) return;
     const flow: Flow = { from, to, client, upstream: null, isOver: false };
     this.#flows.add(flow);
@@ -181,6 +183,7 @@ export class Partition {
       .split('\n')
       .find((each) => each.includes(`${ends[0]}`) && each.indexOf(ends[0]!) < each.indexOf(ends[1]!));
     const inode = line?.trim().split(/\s+/)[9];
+    if (inode === undefined) return null;
     for (const host of this.#hosts) {
       if (host.agent !== null && (await holds(host.agent.process.pid, `socket:[${inode}]`))) return host;
     }

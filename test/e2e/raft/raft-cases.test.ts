@@ -20,7 +20,7 @@ beforeAll(async () => {
 /** Repairs the cluster for the next test. */
 afterEach(() => cluster.converge(), hookMsMax);
 
-afterAll(() => cluster.close());
+afterAll(() => cluster?.close());
 
 const noResponse = { status: 0 };
 const noLeader = { status: 500, text: 'No cluster leader' };

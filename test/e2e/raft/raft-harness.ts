@@ -54,7 +54,10 @@ export class RaftCluster {
       cluster.network.watch(server);
       cluster.servers.push(server);
     }
-    await cluster.converge();
+    await cluster.converge().catch(async (error: unknown) => {
+      await cluster.close();
+      throw error;
+    });
     return cluster;
   }
 
