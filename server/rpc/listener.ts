@@ -24,6 +24,8 @@ export interface RejectedConnection {
   readonly reason: HandshakeErrorReason;
   /** The message for the log. */
   readonly detail: string;
+  /** Name of the caller if its handshake had succeeded, otherwise null. */
+  readonly node: string | null;
 }
 
 export interface ListenerOptions {
@@ -119,17 +121,18 @@ export class RpcListener {
     this.#connections.add(connection);
     void connection.closed.then((reason) => {
       this.#connections.delete(connection);
-      if (reason instanceof HandshakeError) this.#countRejected(connection.remote, reason);
+      if (reason instanceof HandshakeError)
+        this.#countRejected(connection.remote, reason, connection.peer.node);
     });
     if (this.#stopping) void connection.close();
     else this.#options.onConnection?.(connection);
   }
 
-  #countRejected(remote: Endpoint, error: unknown): void {
+  #countRejected(remote: Endpoint, error: unknown, node: string | null = null): void {
     if (!(error instanceof ExpectedError)) throw error;
     if (this.#stopping) return;
     const reason = error instanceof HandshakeError ? error.reason : 'protocol';
     this.#rejected.set(reason, (this.#rejected.get(reason) ?? 0) + 1);
-    this.#options.onRejected?.({ remote, reason, detail: error.message });
+    this.#options.onRejected?.({ remote, reason, detail: error.message, node });
   }
 }

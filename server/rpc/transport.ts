@@ -60,8 +60,12 @@ export class RpcTransport implements ServerTransport {
         if (connection.peer.kind === 'server') this.peerConnections.use(connection);
         else this.#addAgent(connection);
       },
-      onRejected: ({ remote, detail }) =>
-        logger.warn(`refused ${formatAddress(remote)} on the RPC port: ${detail}`),
+      onRejected: ({ remote, detail, node }) =>
+        logger.warn(
+          node === null
+            ? `refused ${formatAddress(remote)} on the RPC port: ${detail}`
+            : `closed the RPC connection of ${node} (${formatAddress(remote)}): ${detail}`,
+        ),
     });
   }
 

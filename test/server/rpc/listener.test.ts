@@ -73,12 +73,13 @@ test('rejected connections are counted by reason', async () => {
   ]);
 });
 
-test('an invalid frame after the handshake is counted', async () => {
-  const { clock, network, listener, caller } = await serving();
+test('an invalid frame after the handshake is counted, and reported with the name of the node', async () => {
+  const { clock, network, refused, listener, caller } = await serving();
   await connectRpc(at, caller('a1'));
   network.pairs[0]![0].write(new Uint8Array(20).fill(0xff));
   await clock.settleFor(1);
   expect(listener.stats()).toMatchObject({ connections: 0, rejected_oversized: 1 });
+  expect(refused).toMatchObject([{ node: caller('a1').identity().node }]);
 });
 
 test('connections beyond the limit are rejected with a reason', async () => {
