@@ -86,6 +86,7 @@ export class CheckRunner {
   remove(id: string): boolean {
     const check = this.#checks.get(id);
     if (check !== undefined) this.#stop(check);
+    this.#saved.delete(id);
     return this.#checks.delete(id);
   }
 

@@ -115,6 +115,7 @@ export class Server {
       id: this.id,
       name: config.name,
       gossip: ports.gossip,
+      datacenter: config.datacenter,
       leaderPeriods: this.#leaderPeriods,
       clock,
       leader,

@@ -58,7 +58,12 @@ function convert(file: ConfigFile, problems: Problems): string | undefined {
   const plain = toPlain(tree) as Record<string, unknown>;
   if ('checks' in plain) plain.checks = inYamlForm(checkInput.array(), plain.checks);
   if ('services' in plain) plain.services = inYamlForm(serviceInput.array(), plain.services);
-  return Object.keys(plain).length === 0 ? '' : stringify(plain, { lineWidth: 0 });
+  return Object.keys(plain).length === 0 ? '' : toYaml(plain);
+}
+
+/** Long values stay on one line. */
+export function toYaml(value: unknown): string {
+  return stringify(value, { lineWidth: 0 });
 }
 
 /** Writes the keys as the schema does, and durations with a unit: in JSON they may be numbers of nanoseconds. */

@@ -15,15 +15,15 @@ export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
 }
 
-export function readBody(request: IncomingMessage): Promise<Buffer> | Buffer {
+export function readBody(request: IncomingMessage, bytesMax = bodyBytesMax): Promise<Buffer> | Buffer {
   if (!hasBody(request)) return noBody;
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let length = 0;
     request.on('data', (chunk: Buffer) => {
       length += chunk.length;
-      if (length <= bodyBytesMax) chunks.push(chunk);
-      else reject(new ExpectedError('TOO_LARGE', `Request body too large, max size: ${bodyBytesMax} bytes`));
+      if (length <= bytesMax) chunks.push(chunk);
+      else reject(new ExpectedError('TOO_LARGE', `Request body too large, max size: ${bytesMax} bytes`));
     });
     request.once('end', () => resolve(Buffer.concat(chunks)));
     request.once('error', () => reject(new ExpectedError('CONNECTION_LOST')));
@@ -50,8 +50,20 @@ export function parseDefinition<Definition>(
   throw new ExpectedError('BAD_REQUEST', parsed.errors[0]!.consul);
 }
 
-/** The JSON object in the body; `null` counts as an empty one. Throws BAD_REQUEST for everything else. */
+/** As `decodeJsonBody`, and also throws for a very long list. */
 export function parseJsonBody({ body }: ApiRequest): Record<string, unknown> {
+  const value = decodeJsonBody(body);
+  for (const [key, list] of Object.entries(value)) {
+    if (!Array.isArray(list) || list.length <= listLengthMax) continue;
+    throw decodeError(
+      `${JSON.stringify(key.slice(0, 40))} has ${list.length} items, the maximum is ${listLengthMax}`,
+    );
+  }
+  return value;
+}
+
+/** The JSON object in a body; `null` counts as an empty one. Throws BAD_REQUEST for everything else. */
+export function decodeJsonBody(body: Buffer): Record<string, unknown> {
   const text = body.toString('utf8');
   if (text.trim() === '') throw decodeError('EOF');
   let value: unknown;
@@ -64,12 +76,6 @@ export function parseJsonBody({ body }: ApiRequest): Record<string, unknown> {
   if (typeof value !== 'object' || Array.isArray(value)) {
     const type = Array.isArray(value) ? 'array' : typeof value;
     throw decodeError(`json: cannot unmarshal ${type === 'boolean' ? 'bool' : type} into an object`);
-  }
-  for (const [key, list] of Object.entries(value)) {
-    if (!Array.isArray(list) || list.length <= listLengthMax) continue;
-    throw decodeError(
-      `${JSON.stringify(key.slice(0, 40))} has ${list.length} items, the maximum is ${listLengthMax}`,
-    );
   }
   return value as Record<string, unknown>;
 }

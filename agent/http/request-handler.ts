@@ -91,7 +91,7 @@ export class RequestHandler {
     const route = methods?.get(method);
     const denied =
       (this.#isPublic ? null : otherSiteReason(request, target, this.#context, route)) ??
-      deniedReason(request, path, this.#context.config()) ??
+      deniedReason(request, path, this.#context.config(), route?.writes) ??
       (this.#readOnly ? readOnlyReason(method, path, query, route) : null);
     if (denied !== null) return text(403, denied);
     const streams = route?.streams ?? false;

@@ -28,7 +28,7 @@ export type Handler<Body = never> = (
  * - a permission: checked before the handler runs, for the path parameter (`event`, `key`) or this host (`agent`, `node`);
  * - `inHandler`: it depends on the body or on the catalog, so the handler checks it;
  * - `filtered`: the answer contains only what the token may read;
- * - `anyone`: nothing. Not for a route that changes something.
+ * - `anyone`: nothing. A route that changes something needs a secret of its own.
  */
 export type RouteAccess =
   | Permission
@@ -43,11 +43,13 @@ export interface Route<Body = unknown> {
   readonly streams?: boolean;
   /** The handler verifies a signature, which other sites cannot make, so the origin of the request is not checked. */
   readonly signed?: boolean;
-  /** Part of the public status page: served under every host name. */
+  /** Served under every host name: it is public, or its path has a secret. */
   readonly anyHost?: boolean;
+  /** Changes something also if its method is `GET` or `HEAD`. */
+  readonly writes?: boolean;
 }
 
-type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
+type Method = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
 
 /**
  * `'GET /v1/agent/service/{id}': { access, handler }`. A parameter is the rest of the path (`ApiRequest.param`): it may contain slashes, and

@@ -1,5 +1,8 @@
 /** All routes of the HTTP API. */
 
+import { applyRoutes } from './applied/apply.ts';
+import { cronJobRoutes } from './applied/cron-jobs.ts';
+import { targetRoutes } from './applied/targets.ts';
 import { aclRoutes } from './consul/acl.ts';
 import { agentRoutes } from './consul/agent.ts';
 import { agentCheckRoutes } from './consul/agent-checks.ts';
@@ -70,6 +73,9 @@ export const allRoutes = {
   ...silenceRoutes,
   ...ackRoutes,
   ...coordinateRoutes,
+  ...applyRoutes,
+  ...targetRoutes,
+  ...cronJobRoutes,
 } satisfies Record<string, DescribedRoute>;
 
 type RouteKey = keyof typeof allRoutes;

@@ -6,6 +6,7 @@ import type { SavedCheck } from '../../checks/saved-check.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
 import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
+import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import { every } from '../../proto/tasks.ts';
@@ -32,6 +33,7 @@ const adviceByFile: Readonly<Record<string, string>> = {
   'registrations.state.json':
     ' Services and checks that were registered over the HTTP API are no longer monitored: register them again.',
   'maintenance.state.json': ' Maintenance mode has ended: enable it again if it is needed.',
+  'applied.state.json': ' Fleet checks and targets are not checked until a server answers.',
   'acl-tokens.state.json': ' Tokens that were set over the HTTP API are lost: set them again.',
 };
 
@@ -182,8 +184,8 @@ export class LocalRuntime {
     this.journal.restart();
   }
 
-  start(settings: LocalSettings): void {
-    this.services.start(settings);
+  start(settings: LocalSettings, applied: readonly CheckDefinition[] = []): void {
+    this.services.start(settings, applied);
     const losses = this.store.corruptFiles.map(
       ({ file }) => `${file} was damaged and is not used.${adviceByFile[basename(file)] ?? ''}`,
     );

@@ -51,6 +51,8 @@ export class LocalServices {
   readonly #aliasAccess: AliasAccess | null;
   readonly #removals: ServiceRemovals;
   readonly #maintenance: Maintenance;
+  /** The fleet checks that select this host, by id; also those that a local check replaces. */
+  #applied: ReadonlyMap<string, CheckDefinition> = new Map();
   readonly values: ValueHistory;
   readonly agentChecks: AgentChecks;
 
@@ -77,11 +79,12 @@ export class LocalServices {
     ports.state.watchChecks((id, check) => this.#aliases.receive(id, check));
   }
 
-  /** Restores what API clients registered before the restart, then applies the configuration. */
-  start(settings: LocalSettings): void {
+  /** Restores what API clients registered before the restart, then applies the configuration and the fleet checks. */
+  start(settings: LocalSettings, applied: readonly CheckDefinition[] = []): void {
     const { registrations, state } = this.#ports;
     for (const service of registrations.services()) state.putService(rowOf(service));
     this.apply(settings);
+    this.setApplied(applied);
     this.#removeUnregistered();
     this.#maintenance.restore();
   }
@@ -99,11 +102,34 @@ export class LocalServices {
     this.#runApiChecks(settings);
     const missing = this.#ports.registrations.missingFrom(settings);
     for (const id of missing.services) this.deregisterService(id);
-    for (const id of missing.checks) this.deregisterCheck(id);
+    for (const id of missing.checks) this.#removeCheck(id);
     this.#reportReplacedChecks([...settings.checks, ...settings.services.flatMap(({ checks }) => checks)]);
     for (const service of settings.services) this.#putService(service, 'file');
     for (const check of settings.checks) this.#putCheck(check, 'file');
+    this.#runApplied();
     return diffDefinitions(before, this.#registered());
+  }
+
+  /** Replaces all fleet checks. One runs while no local check has its id, and while this host has its service, if it names one. */
+  setApplied(checks: readonly CheckDefinition[]): void {
+    const before = this.#applied;
+    this.#applied = new Map(checks.map((check) => [check.id, check]));
+    for (const [id, { serviceId }] of before) {
+      const isGone = this.#applied.get(id)?.serviceId !== serviceId;
+      if (isGone && this.#ports.registrations.sourceOf(id) === 'applied') this.#removeCheck(id);
+    }
+    this.#runApplied();
+  }
+
+  #runApplied(): void {
+    const { registrations } = this.#ports;
+    for (const definition of this.#applied.values()) {
+      const { id, serviceId } = definition;
+      if ((registrations.sourceOf(id) ?? 'applied') !== 'applied' || registrations.check(id) === definition)
+        continue;
+      if (serviceId === '' || registrations.service(serviceId) !== undefined)
+        this.#putCheck(definition, 'applied');
+    }
   }
 
   async stop(): Promise<void> {
@@ -146,9 +172,21 @@ export class LocalServices {
     this.#putCheck(definition, 'api');
   }
 
-  /** Returns false if there is no such check. Throws BAD_REQUEST for a built-in check. */
+  /** Returns false if there is no such check. Throws BAD_REQUEST for a built-in check and for a fleet check. */
   deregisterCheck(id: string): boolean {
     if (isReservedCheckId(id)) throw new ExpectedError('BAD_REQUEST', reservedIdText('check', id));
+    if (this.#ports.registrations.sourceOf(id) === 'applied') {
+      throw new ExpectedError(
+        'BAD_REQUEST',
+        `"${id}" is a fleet check: change or remove it with \`rollcall apply\``,
+      );
+    }
+    const existed = this.#removeCheck(id);
+    this.#runApplied();
+    return existed;
+  }
+
+  #removeCheck(id: string): boolean {
     this.#stopCheck(id);
     this.#ports.state.removeCheck(id);
     return this.#ports.registrations.removeCheck(id);
@@ -183,10 +221,11 @@ export class LocalServices {
       if (options.replaceChecks) {
         const kept = new Set(definition.checks.map(({ id }) => id));
         for (const { id } of this.#ports.registrations.checksOf(definition.id)) {
-          if (!kept.has(id)) this.deregisterCheck(id);
+          if (!kept.has(id) && this.#ports.registrations.sourceOf(id) !== 'applied') this.#removeCheck(id);
         }
       }
       this.#putService(definition, 'api');
+      this.#runApplied();
     });
   }
 
@@ -197,7 +236,9 @@ export class LocalServices {
       state.removeService(id);
     });
     this.#maintenance.save();
-    return registrations.removeService(id);
+    const existed = registrations.removeService(id);
+    this.#runApplied();
+    return existed;
   }
 
   /** `serviceId` null: the whole node. `reason` `''`: the default text. */
@@ -223,7 +264,7 @@ export class LocalServices {
   /** Consul moves the check to the newer service. The other service would lose its check, and a failure would go unnoticed. */
   #assertIdIsFree({ id, serviceId }: CheckDefinition): void {
     const owner = this.#ports.registrations.check(id)?.serviceId ?? '';
-    if (owner === '' || owner === serviceId) return;
+    if (owner === '' || owner === serviceId || this.#ports.registrations.sourceOf(id) === 'applied') return;
     const text = `the check id "${id}" belongs to the service "${owner}": give this check another id`;
     throw new ExpectedError('BAD_REQUEST', text);
   }
@@ -252,7 +293,7 @@ export class LocalServices {
       if (enableScriptChecks || !runsPrograms(definition.spec.type)) this.#run(definition);
       else {
         this.#ports.onDropped(definition.id, 'it runs a program, and enable_script_checks is not set');
-        this.deregisterCheck(definition.id);
+        this.#removeCheck(definition.id);
       }
     }
   }
@@ -262,6 +303,12 @@ export class LocalServices {
     const { state, node } = this.#ports;
     const { spec } = definition;
     const isLocalAlias = spec.type === 'alias' && (spec.node === '' || spec.node === node);
+    // The status of a refusal says nothing about the check, nor the reverse.
+    const known = state.check(definition.id);
+    if (known !== undefined && (known.type === 'refused') !== (spec.type === 'refused')) {
+      this.#runner.remove(definition.id);
+      state.removeCheck(definition.id);
+    }
     this.#aliasAccess?.cancel(definition.id);
     this.#aliases.define(definition.id, isLocalAlias ? spec : null);
     state.putCheck({

@@ -54,6 +54,7 @@ class Redactors {
 /** Checks from the HTTP API are not in the configuration. */
 function credentialsOf(spec: CheckSpec): string[] {
   return [
+    ...(spec.applied?.secrets ?? []),
     ...('url' in spec ? credentialsIn([['url', spec.url], ...spec.headers]) : []),
     ...('env' in spec ? credentialsIn(Object.entries(spec.env)) : []),
     ...('args' in spec ? credentialsInArgs(spec.args) : []),

@@ -1,10 +1,10 @@
 /**
- * Definitions of the services and checks of this host, with their source: configuration files or API clients. Those of API
+ * Definitions of the services and checks of this host, with their source: configuration files, API clients or `rollcall apply`. Those of API
  * clients are saved and survive a restart.
  */
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 
-export type Source = 'file' | 'api';
+export type Source = 'file' | 'api' | 'applied';
 
 /** A value of `PersistedValues`. */
 export interface StoredValue<T> {
@@ -48,6 +48,10 @@ export class Registrations {
 
   check(id: string): CheckDefinition | undefined {
     return this.#checks.get(id)?.definition;
+  }
+
+  sourceOf(checkId: string): Source | undefined {
+    return this.#checks.get(checkId)?.source;
   }
 
   services(): readonly ServiceDefinition[] {

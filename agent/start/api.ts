@@ -23,7 +23,7 @@ export async function startApi(context: AgentContext, parts: Parts, agent: Comma
   const { current, host, onBug } = context;
   const { acl, agentTokens, gossip, rpc } = parts;
   const { clock, random } = host;
-  await startHttpServers(context, httpContext(context, parts, agent));
+  await startHttpServers(context, httpContext(context, parts, agent), parts.apiPorts);
   await startDnsServers(context, {
     clock,
     random,
@@ -100,6 +100,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
 async function startHttpServers(
   { config, host, logger, running }: AgentContext,
   context: HttpContext,
+  apiPorts: Set<number>,
 ): Promise<void> {
   const { ports, clientHosts, httpsHosts, readOnlyHosts, httpsVerifyIncoming } = config;
   const start = async (
@@ -116,6 +117,7 @@ async function startHttpServers(
         throw listenError(what, key, at, error);
       });
       running.onStop(() => http.stop());
+      if (!how.statusPage) apiPorts.add(http.address.port);
       logger.info(
         `${how.readOnly ? 'read-only web page' : 'web page'}: ${pageUrl(config, http.address, how)}`,
       );

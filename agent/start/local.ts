@@ -1,12 +1,13 @@
 /** The services, checks and tokens of this agent. */
 
-import type { CheckTypes } from '../../checks/types/check-type.ts';
-import { checkTypes } from '../../checks/types/index.ts';
+import type { CheckHost } from '../../checks/types/index.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { startTask } from '../../proto/tasks.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import { AgentTokens } from '../acl/agent-tokens.ts';
 import { withToken } from '../acl/with-token.ts';
+import { guardedCheckTypes } from '../applied/address-rules.ts';
+import { AppliedWork } from '../applied/applied-work.ts';
 import { aliasChecksFromCatalog } from '../local/alias-checks.ts';
 import { reportClockJumps } from '../local/clock-jumps.ts';
 import { LocalRuntime } from '../local/local-runtime.ts';
@@ -19,6 +20,9 @@ export interface LocalParts {
   readonly local: LocalRuntime;
   /** Null while access control is off. */
   readonly agentTokens: AgentTokens | null;
+  readonly applied: AppliedWork;
+  /** Ports on which the HTTP API listens, once it does. */
+  readonly apiPorts: Set<number>;
 }
 
 interface Servers {
@@ -35,7 +39,10 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
   // Kills processes of scripts that an earlier run of the agent left behind.
   await sandbox.killOrphans();
   const rpc = () => servers().rpc;
-  const types = makeCheckTypes(host, rpc, (id) => local.services.tokenOf(id));
+  const apiPorts = new Set<number>();
+  const checkHost = completeCheckHost(host, rpc, (id) => local.services.tokenOf(id));
+  const guarded = guardedCheckTypes(checkHost, config.appliedChecks, apiPorts);
+  const checkTypes = redactCheckOutput(guarded, () => current.config.secrets);
   const local: LocalRuntime = await LocalRuntime.open({
     config,
     disk,
@@ -43,7 +50,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     random,
     folder,
     logger,
-    checkTypes: redactCheckOutput(types, () => current.config.secrets),
+    checkTypes,
     accessOf: config.acl === null ? undefined : (token) => servers().acl!.accessOf(token),
     isOutage: () => isOutage(rpc()),
   });
@@ -57,24 +64,42 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
           () => current.config.aclTokens,
           config.acl.keepsTokens ? local.store.value('acl-tokens', { mode: 0o600 }) : null,
         );
-  return { local, agentTokens };
+  const applied = await AppliedWork.open({
+    clock,
+    random,
+    logger,
+    checkTypes,
+    rpc,
+    identity: context.identity,
+    policy: config.appliedChecks,
+    outputLimits: () => ({
+      bytesMax: current.config.checkOutputBytesMax,
+      discard: current.config.discardCheckOutput,
+    }),
+    // Definitions may contain passwords.
+    stored: local.store.value('applied', { mode: 0o600 }),
+    setFleetChecks: (checks) => local.services.setApplied(checks),
+  });
+  running.onStop(() => applied.stop());
+  return { local, agentTokens, applied, apiPorts };
 }
 
-export function startChecks({ current, host }: AgentContext, { local }: LocalParts): void {
-  local.start(current.config);
+export function startChecks({ current, host }: AgentContext, { local, applied }: LocalParts): void {
+  local.start(current.config, applied.fleetChecks);
+  applied.start();
   host.onDiskProblem?.((problem) => local.services.agentChecks.report('disk', problem));
 }
 
-function makeCheckTypes(
+function completeCheckHost(
   { checkHost, clock }: AgentHost,
   rpc: () => Rpc,
   tokenOf: (checkId: string) => string | undefined,
-): CheckTypes {
-  return checkTypes({
+): CheckHost {
+  return {
     ...checkHost,
     aliases: {
       checksOf: (node, service, id) => aliasChecksFromCatalog(withToken(rpc(), tokenOf(id)), node, service),
     },
     leaderClock: { offsetMs: (timeoutMs) => leaderClock(rpc(), clock).offsetMs(timeoutMs) },
-  });
+  };
 }

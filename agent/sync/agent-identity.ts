@@ -5,13 +5,22 @@ import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 
 export function agentIdentity(
-  { nodeName, advertise: { host }, datacenter, nodeMeta, missingAfterMs, pendingStatus }: AgentConfig,
+  {
+    nodeName,
+    advertise: { host },
+    datacenter,
+    nodeMeta,
+    missingAfterMs,
+    pendingStatus,
+    appliedChecks,
+  }: AgentConfig,
   nodeId: string,
 ): AgentIdentity {
   const family = host.includes(':') ? 'ipv6' : 'ipv4';
   const settings = {
     ...(missingAfterMs !== missingAfterDefaultMs && { missingAfterMs }),
     ...(pendingStatus !== 'critical' && { pendingStatus }),
+    ...((!appliedChecks.enabled || appliedChecks.allow.length > 0) && { appliedChecks }),
   };
   return {
     node: nodeName,

@@ -1,10 +1,11 @@
 /** What check types need from this host. The agent adds what they need from the agent: aliases and the leader's clock. */
 
+import { NetworkError } from '../../proto/check-host.ts';
 import { hostClock } from '../../proto/host-clock.ts';
 import { hostRandom } from '../../proto/host-random.ts';
 import { Sandbox, type SandboxOptions } from '../script/sandbox.ts';
-import type { CheckHost } from '../types/index.ts';
-import { hostLookup } from './dns/lookup.ts';
+import type { AddressFilter, CheckHost } from '../types/index.ts';
+import { hostLookup, type Lookup } from './dns/lookup.ts';
 import { hostResolver } from './dns/resolver.ts';
 import { hostFacts } from './host-facts.ts';
 import { hostDialer } from './network/dialer.ts';
@@ -43,10 +44,28 @@ export function realCheckHost(
     clock,
     sandbox,
     facts,
+    ...networkClients(lookup),
+    dockerSocket,
+    restrictedTo: (filter) => networkClients(filtered(lookup, filter)),
+  };
+}
+
+/** Everything with which a check opens a connection. Each gets its addresses from `lookup`. */
+function networkClients(lookup: Lookup) {
+  return {
     http: hostHttp(lookup),
     http2: hostHttp2(lookup),
     dialer: hostDialer(lookup),
-    resolver: hostResolver(),
-    dockerSocket,
+    resolver: hostResolver(undefined, lookup),
+  };
+}
+
+function filtered(lookup: Lookup, filter: AddressFilter): Lookup {
+  return async (host, signal, port) => {
+    const found = await lookup(host, signal);
+    const addresses = found.map(({ address }) => address);
+    const allowed = filter(addresses, port);
+    if (allowed.length === 0) throw new NetworkError('EPERM', `connections to ${host} are not allowed`);
+    return found.filter(({ address }) => allowed.includes(address));
   };
 }

@@ -1,4 +1,5 @@
 /** All check types. Each is loaded when a check first uses it. */
+
 import type { Dialer, HostFacts, Http2Client, HttpClient, Resolver } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import { loadSafely } from '../../proto/open-files.ts';
@@ -8,6 +9,7 @@ import type { Sandbox } from '../script/sandbox.ts';
 import type { AliasSource } from './alias.ts';
 import type { CheckType, CheckTypes } from './check-type.ts';
 import type { LeaderClock } from './clock.ts';
+import { refusedCheck } from './refused.ts';
 
 export interface CheckHost {
   readonly clock: Clock;
@@ -21,7 +23,12 @@ export interface CheckHost {
   readonly leaderClock: LeaderClock;
   /** Path of the Docker engine's Unix socket. */
   readonly dockerSocket: string;
+  /** Clients that connect only to the addresses that `filter` returns. */
+  restrictedTo(filter: AddressFilter): Partial<CheckHost>;
 }
+
+/** Gets the IP addresses of a name before each connection. If it returns none, the connection fails. */
+export type AddressFilter = (addresses: readonly string[], port: number | undefined) => readonly string[];
 
 /** The agent does not run TTL checks, clients update them. */
 type RunnableName = Exclude<CheckTypeName, 'ttl'>;
@@ -56,7 +63,13 @@ const entries: { readonly [Name in RunnableName]: Entry<Name> } = {
   process: ['host', async ({ facts }) => (await import('./process.ts')).processCheck(facts)],
   file_age: ['host', async ({ facts, clock }) => (await import('./file-age.ts')).fileAgeCheck(facts, clock)],
   clock: ['network', async ({ leaderClock }) => (await import('./clock.ts')).clockCheck(leaderClock)],
+  refused: ['host', async () => refusedCheck],
 };
+
+/** False for a type that only a newer version has. */
+export function isKnownType(name: string): boolean {
+  return name === 'ttl' || Object.hasOwn(entries, name);
+}
 
 export function checkTypes(ports: CheckHost): CheckTypes {
   const cache = new Map<CheckTypeName, Promise<CheckType<CheckSpec>>>();

@@ -54,6 +54,14 @@ export const builtInChecks = {
     type: '',
     writers: ['agent'],
   },
+  disagreement: {
+    id: '_agent_disagreement',
+    name: 'Agents disagree',
+    notes:
+      'Half of the agents that check this target see a failure. Its status stays as it is until most of them agree.',
+    type: '',
+    writers: ['leader'],
+  },
   disk: {
     id: '_agent_disk',
     name: 'Agent disk',

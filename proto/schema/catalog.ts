@@ -10,6 +10,9 @@ export const agentSettings = z.object({
   /** Null: never. */
   missingAfterMs: z.number().nonnegative().nullable().optional(),
   pendingStatus: z.enum(['passing', 'warning']).optional(),
+  appliedChecks: z
+    .object({ enabled: z.boolean(), allow: z.array(z.string().max(64)).max(64).readonly() })
+    .optional(),
 });
 
 export const nodeRow = z.object({
@@ -25,6 +28,8 @@ export const nodeRow = z.object({
   state: nodeState,
   /** True for a node that was registered over HTTP and has no agent, so gossip does not know it. */
   external: z.boolean(),
+  /** Of an external node that `rollcall apply` has created. No other write changes it. */
+  appliedAs: z.enum(['targets', 'cron_jobs']).optional(),
   /** Incremented each time the node returns. A failure report for an older life has no effect. */
   life: index,
   /** Incarnation in gossip when the leader last updated the row. */

@@ -27,6 +27,7 @@ export const eventKinds = [
   'outage.started',
   'outage.ended',
   'incident.acknowledged',
+  'definitions.applied',
   'journal.lost',
   'leader.elected',
   'server.added',
@@ -53,3 +54,8 @@ export const missingAfterDefaultMs = 10 * 60_000;
 
 /** A shorter failure before a restart is a part of stopping, and the restart gets a start period. */
 export const stoppingMs = 3_000;
+
+/** The top-level keys of a file for `rollcall apply`, which are also the kinds of its definitions. */
+export const appliedKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
+/** Characters that are kept of what an agent saw of a target, and of what a cron job sent. */
+export const reportedLengthMax = 2_000;

@@ -7,6 +7,7 @@ import { setMaxListeners } from 'node:events';
 import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import { watchCronJobs } from '../applied/cron-jobs.ts';
 import type { Consensus } from '../consensus/consensus.ts';
 import { transferLeadership } from '../consensus/transfer-leadership.ts';
 import type { LivenessContext, LivenessLimits } from '../liveness/context.ts';
@@ -14,6 +15,7 @@ import { Liveness } from '../liveness/liveness.ts';
 import { NotifyTask } from '../notify/notify-task.ts';
 import type { SoftState } from '../raft/ready.ts';
 import { startLeaderMonitor } from '../self-monitoring/leader-monitor.ts';
+import { TargetMonitor } from '../targets/monitor.ts';
 import { AgentWatch } from './agent-watch.ts';
 import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import type { LeaderContext, LeaderTask, RetentionLimits } from './context.ts';
@@ -67,6 +69,7 @@ const tasks: readonly LeaderTask[] = [
   watchOutages,
   expireProblems,
   createInitialToken,
+  watchCronJobs,
 ];
 
 /** Starts the tasks in each term as leader. Those that RPC methods call are objects, and are the public fields. */
@@ -75,6 +78,8 @@ export class LeaderTasks {
   readonly autopilot: Autopilot;
   readonly cursors: CursorLeases;
   readonly notify: NotifyTask;
+  /** Null until this server leads and has applied all entries of earlier leaders. */
+  targets: TargetMonitor | null = null;
   readonly #options: LeaderTasksOptions;
   readonly #leader: LeaderContext;
   readonly #livenessContext: LivenessContext;
@@ -159,6 +164,7 @@ export class LeaderTasks {
     this.#leading?.controller.abort();
     this.#leading = null;
     this.#liveness = null;
+    this.targets = null;
   }
 
   /** Starts the tasks after this server has applied all entries of earlier leaders. */
@@ -170,6 +176,7 @@ export class LeaderTasks {
       // After a restart, the newest command is the last proof of a leader. 0 when there is none.
       const lostMs = Math.round(this.#leaderLostMs ?? state().events.timeMs);
       this.#liveness = new Liveness(this.#livenessContext, signal);
+      this.targets = new TargetMonitor(this.#leader, signal);
       const { agentWatch, autopilot, cursors, notify } = this;
       for (const task of [agentWatch, autopilot, cursors]) task.start(signal);
       notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));

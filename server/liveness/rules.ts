@@ -163,6 +163,8 @@ function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decisi
 
 function mayJoin({ row, idOwner, hasAccessControl, callerId }: Facts, member: GossipMember): boolean {
   if (!isUp(member) || member.id === '' || (row?.id === member.id && !row.external)) return false;
+  // The target would no longer be checked, and nobody would notice.
+  if (row?.appliedAs !== undefined) return false;
   // The previous node has to fail first.
   if (isAliveAgent(row) && member.copyOf !== row?.id) return false;
   const takesOver = row !== undefined || idOwner !== undefined;

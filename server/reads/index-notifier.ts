@@ -30,8 +30,8 @@ export class IndexNotifier {
   }
 
   /** Returns the index of the result each time it has risen above `after`, until `signal` aborts. */
-  async *indexes<Query, Rows>(
-    read: Read<Query, Rows>,
+  async *indexes<Query>(
+    read: Pick<Read<Query, unknown>, 'topics'>,
     query: Query,
     after: number,
     signal: AbortSignal,

@@ -36,7 +36,11 @@ export interface Read<Query, Rows> {
 }
 
 /** Index of the last change of the result, at least 1. */
-export function indexOf<Query, Rows>(read: Read<Query, Rows>, state: State, query: Query): number {
+export function indexOf<Query>(
+  read: Pick<Read<Query, unknown>, 'topics'>,
+  state: State,
+  query: Query,
+): number {
   const { indexes } = state.catalog;
   return Math.max(1, ...read.topics(state, query).map((topic) => indexes.of(topic)));
 }

@@ -64,6 +64,13 @@ export function requireNode(context: MethodContext, caller: Caller, { node, node
   if (owner !== undefined) access.require('node:write', owner.name);
 }
 
+/** An agent can only act for its own node. Servers forward requests of agents. */
+export function requireOwnNode(context: MethodContext, caller: Caller, node: NamedNode): void {
+  requireNode(context, caller, node);
+  if (caller.kind === 'server' || (caller.kind !== 'unknown' && node.nodeId === caller.nodeId)) return;
+  throw new ExpectedError('PERMISSION_DENIED', 'Permission denied: an agent can only write its own node id');
+}
+
 /** As `requireNode`. False also if this server does not know the token. */
 export function ownsNode(context: MethodContext, caller: Caller, node: NamedNode): boolean {
   try {

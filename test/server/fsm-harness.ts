@@ -7,12 +7,15 @@ import type { CatalogQuery, IdempotencyKey } from '../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
+import { runAtOnce } from '../../proto/slices/scheduler.ts';
+import { commandOf, planApply } from '../../server/applied/plan.ts';
 import type { CommandBody } from '../../server/fsm/command.ts';
 import { type CommandResultOf, encodeCommand } from '../../server/fsm/command.ts';
 import { Fsm } from '../../server/fsm/fsm.ts';
 import type { CommandResult } from '../../server/fsm/outcome.ts';
 import { catalogRead } from '../../server/reads/catalog.ts';
 import { resultOf } from '../../server/reads/read.ts';
+import { type Definitions, sourcesOf } from './applied/sources.ts';
 
 export const startMs = Date.parse('2026-11-22T03:12:00.000Z');
 
@@ -61,6 +64,12 @@ export class FsmHarness {
 
   journal(node: string, records: JournalRecord[], journalId = `journal-${node}`): CommandResultOf<'journal'> {
     return this.commit({ kind: 'journal', v: 1, identity: identityOf(node), journalId, records });
+  }
+
+  /** As `rollcall apply`. Throws what the leader would refuse before it proposes. */
+  define(definitions: Definitions, prune = false): CommandResultOf<'applied.put'> {
+    const plan = runAtOnce(planApply(this.fsm.state, sourcesOf(definitions), prune));
+    return this.commit({ kind: 'applied.put', v: 1, ...commandOf(plan, { by: 'ann', token: '' }, 'dc1') });
   }
 
   #append(kind: 'command' | 'membership', data: Uint8Array): CommandResult | null {

@@ -6,6 +6,7 @@ import { runHistory, timelineOf } from './histories/run-history.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatServerRun, runServerSeed } from './servers/run-servers.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
+import { runTargetsSeed } from './system/run-targets.ts';
 
 export interface SeedOptions {
   readonly gossip: boolean;
@@ -19,6 +20,8 @@ export interface SeedOptions {
   readonly subscribers?: number;
   /** Simulates the whole system, instead of servers or gossip alone. */
   readonly system?: Pick<SystemRunOptions, 'nodes' | 'faults'>;
+  /** With `system`: checks the targets instead. */
+  readonly targets?: boolean;
 }
 
 export interface SeedResult {
@@ -36,6 +39,7 @@ export interface SeedResult {
 export async function runSeed(seed: string, options: SeedOptions): Promise<SeedResult> {
   if (options.history) return await runRandomHistory(seed, options);
   if (options.notify) return await runNotify(seed, options);
+  if (options.targets) return await runTargets(seed, options);
   if (options.system !== undefined) return await runSystem(seed, options);
   return options.gossip ? runGossip(seed, options) : await runServers(seed, options);
 }
@@ -84,6 +88,13 @@ async function runSystem(seed: string, { minutes, agents, system }: SeedOptions)
       `converged within ${counts.slowestMs / 1_000} s, ${counts.events} events, ${counts.notifications} notifications, trace ${traceHash}`,
     repeat: repeatSystemRun(options),
   };
+}
+
+async function runTargets(seed: string, { minutes, agents, system }: SeedOptions): Promise<SeedResult> {
+  const options = { seed, minutes, ...system, ...(agents !== undefined && { agents }) };
+  const { violations, timeline, counts } = await runTargetsSeed(options);
+  const summary = `${counts.changes} changes of targets, ${counts.compared} comparisons with the devices`;
+  return { seed, failures: violations, timeline, summary, repeat: `${repeatSystemRun(options)} --targets` };
 }
 
 async function runServers(

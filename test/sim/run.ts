@@ -11,6 +11,7 @@ const usage = `Simulates a cluster in virtual time, with random faults that depe
 npm run sim -- [OPTIONS]            servers with simplified agents, clients and gossip
 npm run sim -- --gossip [OPTIONS]   the gossip of many members
 npm run sim -- --system [OPTIONS]   whole agents and servers
+npm run sim -- --targets [OPTIONS]  the same, checking targets without an agent
 npm run sim -- --notify [OPTIONS]   notifications of three servers
 npm run sim -- --history [OPTIONS]  who is notified of what, compared with a model
 
@@ -41,12 +42,14 @@ async function main(): Promise<void> {
     console.log(usage);
     return;
   }
-  const { gossip, system, notify, history, 'early-batch': earlyBatch } = values;
+  const { gossip, targets, notify, history, 'early-batch': earlyBatch } = values;
+  const system = values.system || targets;
   const count = integer('seeds', values.seeds, 1);
   const options: SeedOptions = {
     gossip,
     notify,
     history,
+    ...(targets && { targets }),
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
     minutes: positive('minutes', values.minutes ?? (gossip ? '2' : history ? '10' : '1')),
     ...(values.agents !== undefined && { agents: integer('agents', values.agents, 1) }),
@@ -97,6 +100,7 @@ function parseOptions() {
         help: flag,
         gossip: flag,
         system: flag,
+        targets: flag,
         notify: flag,
         history: flag,
         seed: { type: 'string', default: String(Date.now() % 1_000_000) },

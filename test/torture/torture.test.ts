@@ -48,6 +48,7 @@ const runner = new CheckRunner({
     aliases: { checksOf: async () => [] },
     leaderClock: { offsetMs: async () => 0 },
     dockerSocket: '/var/run/docker.sock',
+    restrictedTo: () => ({}),
   }),
   onChange: () => {},
   onRun: (report) => reports.push(report),

@@ -5,13 +5,14 @@ import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema
 import type { ApiLocalService } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
-import { list, unknownName } from '../names.ts';
+import { list, requireNode, unknownName } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
 
 interface Options extends SharedOptions {
   readonly enable?: boolean;
   readonly disable?: boolean;
+  readonly node?: string;
   readonly service?: string;
   readonly reason?: string;
 }
@@ -20,12 +21,13 @@ export function command(io: Io): Command {
   return withAgent(new Command())
     .addOption(new Option('--enable', 'enable maintenance mode').conflicts('disable'))
     .option('--disable', 'disable maintenance mode')
+    .option('--node <name>', 'another node, a target or a cron job; without it the node of the agent')
     .option('--service <id>', 'id or name of a service; without it the whole node')
     .option('--reason <text>', 'reason, shown to other operators')
     .action(async (options: Options) => {
       if (options.enable || options.disable) return set(options, io);
-      if (options.service !== undefined || options.reason !== undefined) {
-        throw new Exit(exitUsage, '--service and --reason need --enable or --disable');
+      if ((options.node ?? options.service ?? options.reason) !== undefined) {
+        throw new Exit(exitUsage, '--node, --service and --reason need --enable or --disable');
       }
       return show(options, io);
     });
@@ -34,14 +36,17 @@ export function command(io: Io): Command {
 async function set(options: Options, io: Io): Promise<void> {
   const enable = options.enable === true;
   const api = apiOf(options, io);
-  const paths =
-    options.service === undefined
-      ? ['/v1/agent/maintenance']
-      : (await serviceIds(api, options.service)).map(
-          (id) => `/v1/agent/service/maintenance/${pathSegment(id)}`,
-        );
-  for (const path of paths) await api.put(path, { enable: String(enable), reason: options.reason });
-  const what = options.service === undefined ? 'node' : `service ${options.service}`;
+  const { node, service } = options;
+  const query = { enable: String(enable), reason: options.reason };
+  if (node !== undefined) {
+    await requireNode(api, node);
+    await api.put(`/v1/health/maintenance/${pathSegment(node)}`, { ...query, service });
+  } else if (service === undefined) await api.put('/v1/agent/maintenance', query);
+  else {
+    for (const id of await serviceIds(api, service))
+      await api.put(`/v1/agent/service/maintenance/${pathSegment(id)}`, query);
+  }
+  const what = service === undefined ? ['node', node ?? []].flat().join(' ') : `service ${service}`;
   if (options.format === 'json') {
     return printJson(io, { Service: options.service ?? '', Maintenance: enable });
   }

@@ -13,7 +13,7 @@ const gap = '  ';
 /** A column is not cut to less than this, even if the lines get too long. */
 const cellWidthMin = 8;
 /** These columns are never cut: people copy them into other commands. */
-const copied = /^(?:Id|ID|Key)$/;
+const copied = /^(?:Id|ID|Key|URL)$/;
 /** The last column usually has a text, which is cut first. */
 const textWidthMin = 20;
 

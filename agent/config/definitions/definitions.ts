@@ -108,7 +108,8 @@ function named(check: SourceNode): SourceNode {
   return map([...check.entries, ['name', id]], check.at);
 }
 
-function report(
+/** Adds file and line to a problem of the definition `item`. */
+export function report(
   level: 'error' | 'warning',
   item: SourceNode,
   path: Path,

@@ -22,15 +22,18 @@ import { namesIn, substituteMap, type Values } from './template-params.ts';
 /** Maximum number of copies of one definition. */
 const copiesMax = 1_000;
 
-type Kind = 'check' | 'service';
+type Kind = 'check' | 'service' | 'target' | 'job';
 
-/** Returns the tree with all `checks` and `services` expanded. */
+/** Returns the tree with all lists of definitions expanded, also those of a file for `rollcall apply`. */
 export function expandDefinitions(tree: SourceObject, problems: Problems): SourceObject {
   const expand = new Expansion(tree, problems);
   const entries = new Map(tree.entries);
   for (const [key, kind] of [
     ['checks', 'check'],
     ['services', 'service'],
+    ['fleet_checks', 'check'],
+    ['targets', 'target'],
+    ['cron_jobs', 'job'],
   ] as const) {
     const found = entries.get(key);
     if (found) entries.set(key, { ...found, value: expand.list(found.value, kind, [key]) });
@@ -188,7 +191,7 @@ class Expansion {
     return map([...check.entries, ...named], check.at);
   }
 
-  /** Expands the checks of a service in the same way. */
+  /** Expands the checks of a service or target in the same way. */
   #withChecks(service: SourceObject, path: Path): SourceObject {
     const entries = new Map(service.entries);
     for (const [key, entry] of service.entries) {

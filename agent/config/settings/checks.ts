@@ -1,6 +1,8 @@
 /** Settings that apply to all checks. */
+
 import { z } from 'zod';
-import { setting } from '../setting.ts';
+import { appliedRights, defaultAppliedPolicy } from '../../../proto/schema/applied-rights.ts';
+import { block, combined, setting, value } from '../setting.ts';
 import { integer } from './value-types.ts';
 
 export const checkSettings = {
@@ -18,6 +20,25 @@ export const checkSettings = {
     schema: z.boolean(),
     default: false,
     reload: 'live',
+  }),
+  appliedChecks: combined({
+    key: 'applied_checks',
+    reload: 'restart',
+    from: block('applied_checks', 'What checks from `rollcall apply` may do on this host.', {
+      enabled: value({
+        key: 'applied_checks.enabled',
+        description: 'With false, this host refuses all fleet checks, and checks no targets.',
+        schema: z.boolean(),
+        default: defaultAppliedPolicy.enabled,
+      }),
+      allow: value({
+        key: 'applied_checks.allow',
+        description:
+          'What applied checks may use; default: none of these. With `programs` or `docker`, every token with `operator:write` can run programs on this host.',
+        schema: z.array(z.enum(appliedRights)),
+        convert: (rights): readonly string[] => [...new Set(rights)].sort(),
+      }),
+    }),
   }),
   checkOutputBytesMax: setting({
     key: 'check_output_max_size',

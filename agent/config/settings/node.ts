@@ -1,33 +1,16 @@
 /** The identity of this node. */
-import { z } from 'zod';
+
 import { assert } from '../../../proto/assert.ts';
+import { nodeMeta, nodeNamePattern, nodeNameRule } from '../../../proto/schema/node-meta.ts';
 import { isUuid } from '../../../proto/text/uuid.ts';
 import { setting } from '../setting.ts';
 import { text } from './value-types.ts';
-
-const metaKey = /^[A-Za-z0-9_-]{1,128}$/;
-const metaValueMax = 512;
-const metaPairsMax = 64;
-
-const nodeMeta = z.record(z.string(), z.string()).superRefine((meta, context) => {
-  if (Object.keys(meta).length > metaPairsMax) {
-    context.addIssue({ code: 'custom', message: `may have at most ${metaPairsMax} entries` });
-  }
-  for (const [key, value] of Object.entries(meta)) {
-    const add = (message: string) => context.addIssue({ code: 'custom', message, path: [key] });
-    if (!metaKey.test(key)) add('a key has 1 to 128 of A-Z a-z 0-9 _ -');
-    else if (key.startsWith('consul-')) add('keys that start with "consul-" are reserved');
-    if (value.length > metaValueMax) add(`a value has at most ${metaValueMax} characters`);
-  }
-});
 
 export const nodeSettings = {
   nodeName: setting({
     key: 'node_name',
     description: 'Name of this node, unique in the cluster; default: the host name.',
-    schema: text((value) =>
-      /^[A-Za-z0-9._-]{1,128}$/.test(value) ? '' : 'must have 1 to 128 of A-Z a-z 0-9 . _ -',
-    ),
+    schema: text((value) => (nodeNamePattern.test(value) ? '' : nodeNameRule)),
     convert: (name) => {
       assert(name !== undefined, 'the host has no name, and node_name is not set');
       return name;

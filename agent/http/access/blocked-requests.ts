@@ -13,12 +13,17 @@ export type AccessRules = Pick<
 
 export const readMethods = new Set(['GET', 'HEAD', 'OPTIONS']);
 
-/** Returns why the client may not send this request, or null if it may. `path` is decoded. */
-export function deniedReason(request: IncomingMessage, path: string, rules: AccessRules): string | null {
+/** Returns why the client may not send this request, or null if it may. `path` is decoded. `writes`: whatever its method is. */
+export function deniedReason(
+  request: IncomingMessage,
+  path: string,
+  rules: AccessRules,
+  writes = false,
+): string | null {
   if (rules.blockedEndpoints.some((blocked) => path.startsWith(blocked))) {
     return 'Endpoint is blocked by agent configuration';
   }
-  if (rules.writeNetworks.length === 0 || readMethods.has(request.method ?? '')) return null;
+  if (rules.writeNetworks.length === 0 || (readMethods.has(request.method ?? '') && !writes)) return null;
   return isWithin(rules.writeNetworks, request.socket.remoteAddress) ? null : 'Access is restricted';
 }
 

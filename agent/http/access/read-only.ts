@@ -15,7 +15,7 @@ export function readOnlyReason(
   query: URLSearchParams,
   route?: Route,
 ): string | null {
-  if (!readMethods.has(method)) {
+  if (!readMethods.has(method) || route?.writes) {
     return 'this address is read-only: send changes to the HTTP API of an agent (ports.http or ports.https)';
   }
   // Only one subscriber at a time gets the events of a cursor.

@@ -33,9 +33,9 @@ export type { Address } from './resolver-files.ts';
 
 /**
  * Returns at least one address, in the order in which they should be tried. `host` may also be an IP address. Rejects with a
- * LookupError, or with the reason of the signal.
+ * LookupError, or with the reason of the signal. `port` is the one to connect to: applied checks may not use every address and port.
  */
-export type Lookup = (host: string, signal: LightAbortSignal) => Promise<readonly Address[]>;
+export type Lookup = (host: string, signal: LightAbortSignal, port?: number) => Promise<readonly Address[]>;
 
 export interface LookupFiles {
   readonly hosts: string;

@@ -21,7 +21,7 @@ export function hostResolver(resolvConfPath = '/etc/resolv.conf', lookup: Lookup
         const servers =
           server === null
             ? conf.servers
-            : (await lookup(server.host, signal)).map(({ address }) => ({
+            : (await lookup(server.host, signal, server.port)).map(({ address }) => ({
                 host: address,
                 port: server.port,
               }));

@@ -21,7 +21,7 @@ export async function connectTcp(
   lookup: Lookup,
   signal: LightAbortSignal,
 ): Promise<net.Socket> {
-  const addresses = await lookup(target.host, signal);
+  const addresses = await lookup(target.host, signal, target.port);
   const attempts = addresses.map(
     ({ address }) =>
       (stop: LightAbortSignal) =>

@@ -60,7 +60,7 @@ async function sendEmptyDatagram(
   lookup: Lookup,
   signal: LightAbortSignal,
 ): Promise<boolean> {
-  const addresses = await lookup(target.host, signal);
+  const addresses = await lookup(target.host, signal, target.port);
   const attempts = addresses.map((address) => (stop: LightAbortSignal) => sendTo(address, target.port, stop));
   try {
     return await firstSuccess(attempts, nextAddressMs, signal);

@@ -26,7 +26,16 @@ export const checkTypeSchemas = [
   host.clock,
 ] as const;
 
+/** No definition has this type: the agent puts it in the place of an applied check that it does not run. */
+interface RefusedSpec {
+  readonly type: 'refused';
+  readonly reason: string;
+}
+
 /** The part of a definition that depends on the check type. */
-export type CheckSpec = ReturnType<(typeof checkTypeSchemas)[number]['spec']>;
+export type CheckSpec = (ReturnType<(typeof checkTypeSchemas)[number]['spec']> | RefusedSpec) & {
+  /** Set by the agent for a check from `rollcall apply`. `secrets` are the values of its references. */
+  readonly applied?: { readonly secrets: readonly string[] };
+};
 export type CheckTypeName = CheckSpec['type'];
 export type SpecOf<Name extends CheckTypeName> = Extract<CheckSpec, { type: Name }>;

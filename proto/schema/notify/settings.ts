@@ -50,7 +50,7 @@ export interface NotifyConfig {
   /** Address of the web page, without a slash at the end; '' if there is none. */
   readonly pageUrl: string;
   readonly receivers: readonly ReceiverConfig[];
-  /** Without routes in the configuration: everything critical, `_agent_sync` and `_agent_name_conflict` go to all receivers. */
+  /** Without routes in the configuration: everything critical, `_agent_sync`, `_agent_name_conflict` and `_agent_disagreement` go to all receivers. */
   readonly routes: readonly RouteConfig[];
   readonly templates: { readonly title?: string; readonly text?: string };
   readonly outage: OutageConfig;
@@ -176,7 +176,7 @@ export const notifySchema = z
     routes: z
       .array(route)
       .describe(
-        'Which receivers get which problems. Each receiver gets a problem by the first route that names it. Default: everything critical, `_agent_sync` and `_agent_name_conflict` to all receivers.',
+        'Which receivers get which problems. Each receiver gets a problem by the first route that names it. Default: everything critical, `_agent_sync`, `_agent_name_conflict` and `_agent_disagreement` to all receivers.',
       ),
     templates: z
       .strictObject({
@@ -219,6 +219,8 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
     { receiver: all, match: { check: builtInChecks.sync.id }, group: 'check' },
     // A warning with access control. It means that a host is not monitored.
     { receiver: all, match: { check: builtInChecks.nameConflict.id } },
+    // Half of the agents of a target see a failure, which may be real. One agent with a bad network causes it for many targets.
+    { receiver: all, match: { check: builtInChecks.disagreement.id }, group: 'check' },
   ];
   return {
     pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),

@@ -6,7 +6,7 @@ import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
 import { removeCheck } from './checks.ts';
-import { deleteNode } from './nodes.ts';
+import { appliedNodeError, deleteNode } from './nodes.ts';
 import { removeService } from './services.ts';
 
 const meta: EventMeta = { Cause: 'operator' };
@@ -15,12 +15,11 @@ export function applyDeregister(
   change: Change<ProblemsState>,
   body: WireBody<'catalog.deregister'>,
 ): ApplyResult {
+  const row = change.catalog.node(body.node);
+  if (row?.appliedAs !== undefined) return appliedNodeError(row);
   if (body.serviceId !== '') removeService(change, body.node, body.serviceId, meta);
   else if (body.checkId !== '') removeCheck(change, body.node, body.checkId, meta);
-  else {
-    const row = change.catalog.node(body.node);
-    if (row !== undefined) deleteNode(change, row, 'operator');
-    else retireAbsent(change, body.node, 'operator');
-  }
+  else if (row !== undefined) deleteNode(change, row, 'operator');
+  else retireAbsent(change, body.node, 'operator');
   return {};
 }

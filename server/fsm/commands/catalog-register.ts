@@ -4,6 +4,7 @@
  * removes those that it does not have.
  */
 
+import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
@@ -11,10 +12,11 @@ import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
 import { putCheck } from './checks.ts';
-import { deleteNode, sameTexts } from './nodes.ts';
+import { appliedNodeError, deleteNode, sameTexts } from './nodes.ts';
 import { putService } from './services.ts';
 
 type Register = WireBody<'catalog.register'>;
+type ExternalNode = Register['node'] & Pick<NodeRow, 'appliedAs'>;
 
 const meta: EventMeta = { Cause: 'operator' };
 
@@ -40,6 +42,7 @@ function registrationError(change: Change, body: Register): { error: CommandErro
   const { catalog } = change;
   const { name, id } = body.node;
   const row = catalog.node(name);
+  if (row?.appliedAs !== undefined) return appliedNodeError(row);
   if (row !== undefined && id !== '' && row.id !== '' && row.id !== id && row.state === 'alive') {
     return reject(
       'NAME_TAKEN',
@@ -62,7 +65,8 @@ function registrationError(change: Change, body: Register): { error: CommandErro
   return null;
 }
 
-function registerNode(change: Change, node: Register['node']): void {
+/** Creates or updates the row of an external node. */
+export function registerNode(change: Change, node: ExternalNode): void {
   const { catalog } = change;
   const row = catalog.node(node.name);
   const former = node.id === '' ? undefined : catalog.nodeById(node.id);
@@ -88,7 +92,7 @@ function registerNode(change: Change, node: Register['node']): void {
   if (!isSame) catalog.putNode({ ...row, ...next, modifyIndex: change.index });
 }
 
-function enterNode(change: Change, node: Register['node']): void {
+function enterNode(change: Change, node: ExternalNode): void {
   const { skipUpdate: _, ...host } = node;
   change.catalog.putNode(
     withKeys(host, {

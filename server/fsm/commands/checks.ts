@@ -15,7 +15,8 @@ import type { Change } from '../change.ts';
 export type CheckInput = Omit<CheckRow, 'lastChange' | 'createIndex' | 'modifyIndex'>;
 
 /** Fields of the event that do not depend on the change. */
-export type EventMeta = Pick<EventDraft, 'Cause'> & Partial<Pick<EventDraft, 'ObservedAt' | 'Revision'>>;
+export type EventMeta = Pick<EventDraft, 'Cause'> &
+  Partial<Pick<EventDraft, 'ObservedAt' | 'Revision' | 'Evidence'>>;
 
 /**
  * Which output to store when the status does not change. Agents keep their newest output themselves; external checks have no

@@ -24,6 +24,12 @@ export const leftOutput = 'Agent left the cluster';
 export function upsertAgentNode(change: Change, identity: AgentIdentity): NodeRow | { error: CommandError } {
   const { catalog } = change;
   const row = catalog.node(identity.node);
+  if (row?.appliedAs !== undefined) {
+    return reject(
+      'NAME_TAKEN',
+      `node name ${row.name} is used by one of the ${row.appliedAs}; remove that, or choose another node_name`,
+    );
+  }
   const isForeign = row !== undefined && (row.external || row.id !== identity.nodeId);
   if (row !== undefined && isForeign && isLivingAgent(row)) {
     return reject(
@@ -55,6 +61,14 @@ export function upsertAgentNode(change: Change, identity: AgentIdentity): NodeRo
     createIndex: row?.createIndex ?? change.index,
     modifyIndex: change.index,
   });
+}
+
+/** For a write of the catalog API to a target or a cron job. */
+export function appliedNodeError({ name, appliedAs }: NodeRow): { error: CommandError } {
+  return reject(
+    'BAD_REQUEST',
+    `${name} is one of the ${appliedAs}: change or remove it with \`rollcall apply\``,
+  );
 }
 
 /** A failed or left node has rejoined: increments its `life`. */

@@ -2,6 +2,7 @@
 
 import { acknowledgementsTable } from './acknowledgements.ts';
 import { aclTable } from './acl.ts';
+import { appliedTable } from './applied.ts';
 import { autopilotTable } from './autopilot.ts';
 import { catalogTable } from './catalog.ts';
 import { clusterTable } from './cluster.ts';
@@ -34,5 +35,6 @@ export const tableList = [
   linkKeyTable,
   serverWarningsTable,
   problemsTable,
+  appliedTable,
   restoreTable,
 ] as const;

@@ -61,9 +61,15 @@ export const agentMethods = defineMethods(agentRpc, {
   },
   'agent.maintenance': {
     access: requireOperator,
-    runsOn: 'any',
+    // Only the catalog has the maintenance mode of a node without an agent.
+    runsOn: (params, request) => (isAppliedNode(params, request) ? 'leader' : 'any'),
     idempotency: 'idempotent',
-    handle: (params, request) => askAgent('agent.maintenance', params, request),
+    handle: async (params, request) => {
+      if (!isAppliedNode(params, request)) return askAgent('agent.maintenance', params, request);
+      const { node, enable, reason } = params;
+      await request.consensus.raftNode.propose({ kind: 'applied.maintenance', v: 1, node, enable, reason });
+      return {};
+    },
   },
 });
 
@@ -77,6 +83,12 @@ async function askAgent<M extends AgentMethod>(
   const { fsm } = consensusOf(context);
   const row = fsm.state.catalog.node(params.node);
   if (row === undefined) throw noConnection(params.node);
+  if (row.appliedAs !== undefined) {
+    throw new ExpectedError(
+      'NOT_FOUND',
+      `${row.name} is one of the ${row.appliedAs}, and has no agent of its own`,
+    );
+  }
   const node = { node: row.name, nodeId: row.id };
   const verified = context.agents(row.id).map((each) => verifyAgent(context, each, node));
   const agent = await firstOf(verified, row.name).catch((error: unknown) => {
@@ -100,6 +112,13 @@ async function firstOf<Answer>(asked: ReadonlyArray<Promise<Answer>>, node: stri
     const bug = reasons.find((reason) => !isExpected(reason));
     throw bug ?? reasons.find((reason) => isExpected(reason, 'TIMEOUT')) ?? noConnection(node);
   }
+}
+
+function isAppliedNode(
+  { node, service }: { node: string; service: string },
+  { consensus }: MethodRequest,
+): boolean {
+  return service === '' && consensus.fsm.state.catalog.node(node)?.appliedAs !== undefined;
 }
 
 /** As in the HTTP API. The token of an agent is not enough. */

@@ -18,6 +18,7 @@ export interface MethodContext {
   readonly id: ServerId;
   /** Node name of this server. */
   readonly name: string;
+  readonly datacenter: string;
   readonly clock: Clock;
   readonly gossip: GossipView;
   readonly leaderPeriods: LeaderPeriods;

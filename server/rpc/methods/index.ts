@@ -1,9 +1,11 @@
 /** All RPC methods of a server. */
+
 import type { RpcMethod } from '../../../proto/rpc.ts';
 import type { Method } from '../method.ts';
 import { acknowledgementMethods } from './acknowledgements.ts';
 import { aclMethods } from './acl.ts';
 import { agentMethods } from './agents.ts';
+import { appliedMethods } from './applied.ts';
 import { catalogMethods } from './catalog.ts';
 import { clusterMethods } from './cluster.ts';
 import { cursorMethods } from './cursors.ts';
@@ -24,6 +26,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...acknowledgementMethods,
   ...aclMethods,
   ...agentMethods,
+  ...appliedMethods,
   ...catalogMethods,
   ...clusterMethods,
   ...cursorMethods,

@@ -7,7 +7,7 @@ import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { hashRows } from '../../../proto/schema/rows-digest.ts';
 import { journalRpc } from '../../../proto/schema/rpc/journal.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
-import { requireNode } from '../caller.ts';
+import { requireOwnNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
@@ -18,7 +18,7 @@ const lateMsMax = 500;
 
 export const journalMethods = defineMethods(journalRpc, {
   'journal.deliver': {
-    access: requireOwnNode,
+    access: ofOwnNode,
     runsOn: 'leader',
     idempotency: 'idempotent',
     paramsForLeader: afterWait,
@@ -35,7 +35,7 @@ export const journalMethods = defineMethods(journalRpc, {
     },
   },
   'journal.digest': {
-    access: requireOwnNode,
+    access: ofOwnNode,
     ...leaderRead,
     handle: (params, { context, consensus }) => {
       const { identity, journalId, revision, digest } = params;
@@ -49,7 +49,7 @@ export const journalMethods = defineMethods(journalRpc, {
     },
   },
   'journal.compare': {
-    access: requireOwnNode,
+    access: ofOwnNode,
     runsOn: 'leader',
     idempotency: 'idempotent',
     readBarrier: 'default',
@@ -82,11 +82,8 @@ function afterWait(params: Delivery, waitedMs: number): Delivery {
   };
 }
 
-/** An agent can only write its own node. Servers forward requests of agents. */
-function requireOwnNode({ identity }: { identity: AgentIdentity }, { context, caller }: MethodRequest): void {
-  requireNode(context, caller, identity);
-  if (caller.kind === 'server' || (caller.kind !== 'unknown' && identity.nodeId === caller.nodeId)) return;
-  throw new ExpectedError('PERMISSION_DENIED', 'Permission denied: an agent can only write its own node id');
+function ofOwnNode({ identity }: { identity: AgentIdentity }, { context, caller }: MethodRequest): void {
+  requireOwnNode(context, caller, identity);
 }
 
 function synced(context: MethodContext, { node }: AgentIdentity): void {

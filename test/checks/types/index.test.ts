@@ -23,6 +23,7 @@ const types = checkTypes({
   aliases: { checksOf: async () => [] },
   leaderClock: { offsetMs: async () => 0 },
   dockerSocket: '/var/run/docker.sock',
+  restrictedTo: () => ({}),
 });
 
 test.each(checkTypeSchemas.map((schema) => schema.type))(

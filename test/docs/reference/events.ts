@@ -26,6 +26,8 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'outage.started': 'Many nodes or checks have failed within a short time; see `notify.outage`.',
   'outage.ended': 'That outage has ended.',
   'incident.acknowledged': 'A person has acknowledged a failure. `Evidence` has `Incident` and `By`.',
+  'definitions.applied':
+    '`rollcall apply` has changed fleet checks, targets or cron jobs. `Evidence` has `By`, the `AccessorID` of the token, and `Added`, `Changed` and `Removed`.',
   'journal.lost':
     'The journal of an agent was full while no server was reachable. `Evidence.Count` changes are lost.',
   'leader.elected': 'A server has become the leader.',

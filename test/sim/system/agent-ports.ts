@@ -23,7 +23,7 @@ export interface AgentPortsOptions {
   readonly random: SeededRandom;
   readonly network: VirtualNetwork;
   readonly tcp: VirtualTcp;
-  /** Whether a program of this host listens on this port. */
+  /** Whether a program of this host, or a device, accepts a connection. */
   isListening(target: Endpoint): boolean;
   /** The agent is ready to answer its HTTP API. */
   onApi(api: HttpContext): void;
@@ -77,5 +77,5 @@ function checkHost({ process, isListening }: AgentPortsOptions): AgentHost['chec
       }),
   };
   const sandbox = { killOrphans: async () => {}, stop: async () => {}, orphansKilled: 0 };
-  return { clock: process, dialer, sandbox } as unknown as AgentHost['checkHost'];
+  return { clock: process, dialer, sandbox, restrictedTo: () => ({}) } as unknown as AgentHost['checkHost'];
 }

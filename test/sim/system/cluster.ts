@@ -1,4 +1,5 @@
 /** A simulated cluster of whole agents, 3 to 5 of them servers, with subscribers to the event log. */
+
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { loadConfig } from '../../../agent/config/load.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
@@ -17,6 +18,7 @@ import { SeededRandom } from '../machine/random.ts';
 import { VirtualTcp } from '../machine/tcp.ts';
 import { Trace } from '../machine/trace.ts';
 import { subscribe } from '../servers/subscriber.ts';
+import { Devices } from './devices.ts';
 import { SystemHost } from './host.ts';
 import { notifySettings, SimReceivers } from './receivers.ts';
 import { Truth } from './truth.ts';
@@ -47,6 +49,7 @@ const silent: AgentLogger = {
 export class WholeSystem {
   readonly truth: Truth = new Truth(this);
   readonly clock = new VirtualClock();
+  readonly devices = new Devices(this.clock);
   readonly random: SeededRandom;
   readonly network: VirtualNetwork;
   readonly trace = new Trace();
@@ -113,6 +116,7 @@ export class WholeSystem {
       config: isServer ? this.#configs.server : this.#configs.agent,
       logger: silent,
       receivers: this.receivers,
+      devices: this.devices,
       onEnd: (ended, error) => this.#onEnd(ended, error),
     });
     this.hosts.push(host);

@@ -2,6 +2,7 @@
  * One host in the simulation of the whole system: the real agent, and on servers the real server, with simulated time, network, disk
  * and programs to check.
  */
+
 import { setMaxListeners } from 'node:events';
 import { type Agent, startAgent } from '../../../agent/agent.ts';
 import { startServer } from '../../../agent/cli/daemon/start-server.ts';
@@ -19,6 +20,7 @@ import type { VirtualProcess } from '../machine/process.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import type { VirtualTcp } from '../machine/tcp.ts';
 import { agentPorts } from './agent-ports.ts';
+import type { Devices } from './devices.ts';
 import type { SimReceivers } from './receivers.ts';
 
 /** A program on the host. One TCP check connects to it. */
@@ -37,6 +39,7 @@ export interface SystemHostPorts {
   readonly config: AgentConfig;
   readonly logger: AgentLogger;
   readonly receivers: SimReceivers;
+  readonly devices: Devices;
   /** The agent ended by itself, and not because of a full disk. */
   onEnd(host: SystemHost, error: Error | null): void;
 }
@@ -211,7 +214,8 @@ export class SystemHost {
       this.#apiEnd = new AbortController();
       setMaxListeners(0, this.apiEnd);
     };
-    const isListening = ({ port }: Endpoint) => this.#isListening(port);
+    const isListening = (to: Endpoint) =>
+      to.host === this.host.site ? this.#isListening(to.port) : this.#ports.devices.accepts(this, to.host);
     try {
       const agent = await startAgent({
         config: this.#config(),

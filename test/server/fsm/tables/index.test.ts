@@ -67,6 +67,9 @@ function filled(): FsmHarness {
     members: [],
   };
   harness.commit({ kind: 'notify.save', v: 1, put: [['incident/ops/1', incident]], remove: [] });
+  harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
+  harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
+  harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
   harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });
   harness.commit({ kind: 'restore.piece', v: 1, id: 'next', number: 1, records: bytesOf(emptyState('log')) });
   return harness;
@@ -141,6 +144,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'serverWarning',
     'earlierProblem',
     'retiringNode',
+    'targetAgents',
     'restoring',
     'staged',
   ]);

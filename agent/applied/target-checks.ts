@@ -1,0 +1,121 @@
+/** Runs the checks of the targets that this agent was assigned, and reports their statuses to the leader, which decides. */
+import type { RunReport } from '../../checks/reports.ts';
+import { CheckRunner } from '../../checks/runner.ts';
+import type { OutputLimits } from '../../checks/scheduled-check.ts';
+import type { CheckTypes } from '../../checks/types/check-type.ts';
+import { isRefusal } from '../../checks/types/refused.ts';
+import { isExpected } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
+import { Notifier, sleep } from '../../proto/notifier.ts';
+import type { Rpc } from '../../proto/rpc.ts';
+import { reportedLengthMax } from '../../proto/schema/constants.ts';
+import type { CheckDefinition } from '../../proto/schema/definitions.ts';
+import type { TargetResult } from '../../proto/schema/rpc/applied.ts';
+
+/** Also without a change. The leader replaces an agent after three missing reports. */
+const reportMs = 3_000;
+/** Changes within this time are sent together. */
+const gatherMs = 20;
+const retryMs = 500;
+
+export interface TargetCheck {
+  readonly target: string;
+  readonly revision: number;
+  readonly definition: CheckDefinition;
+}
+
+export interface TargetChecksPorts {
+  readonly node: string;
+  readonly nodeId: string;
+  /** Differs between two runs of the agent. */
+  readonly session: string;
+  readonly clock: Clock;
+  readonly checkTypes: CheckTypes;
+  rpc(): Rpc;
+  /** The leader has named this index of the work of the agent. */
+  onIndex(index: number): void;
+}
+
+export class TargetChecks {
+  readonly #ports: TargetChecksPorts;
+  readonly runner: CheckRunner;
+  readonly #changes: Notifier;
+  /** By `TARGET/CHECK`, which is the id in the runner. */
+  #results = new Map<string, TargetResult>();
+  /** Ids of the results that the leader lacks; null if it needs all. */
+  #unsent: Set<string> | null = new Set();
+
+  constructor(ports: TargetChecksPorts) {
+    const { node, clock, checkTypes } = ports;
+    this.#ports = ports;
+    this.#changes = new Notifier(clock);
+    const onChange = ({ definition, to }: { definition: CheckDefinition; to: string }) => {
+      if (to === 'stale') this.#update(definition.id);
+    };
+    const onRun = ({ definition }: RunReport) => this.#update(definition.id);
+    this.runner = new CheckRunner({ node, clock, checkTypes, onChange, onRun });
+  }
+
+  /** Replaces all checks. An unchanged one goes on with its status. */
+  set(checks: readonly TargetCheck[], limits: OutputLimits): void {
+    const before = this.#results;
+    if (before.size + checks.length === 0) return;
+    this.runner.setOutputLimits(limits);
+    this.#results = new Map();
+    for (const { target, revision, definition } of checks) {
+      const id = `${target}/${definition.id}`;
+      const known = this.runner.put({ ...definition, id }) === 'unchanged' ? before.get(id) : undefined;
+      const { status = 'pending', isConfirmed = false, output = '' } = known ?? {};
+      this.#results.set(id, { target, check: definition.id, revision, status, isConfirmed, output });
+    }
+    for (const id of before.keys()) if (!this.#results.has(id)) this.runner.remove(id);
+    this.#unsent = null;
+    this.#changes.notify();
+  }
+
+  /** Reports until `signal` aborts. An agent without targets sends nothing. */
+  async report(signal: AbortSignal): Promise<void> {
+    const { node, nodeId, session, clock, rpc, onIndex } = this.#ports;
+    for (let sequence = 1; !signal.aborted; ) {
+      if (this.#unsent?.size === 0)
+        await this.#changes.wait(this.#results.size === 0 ? 3_600_000 : reportMs, signal);
+      await sleep(clock, gatherMs, signal);
+      const unsent = this.#unsent;
+      if (signal.aborted || (unsent !== null && this.#results.size === 0)) continue;
+      const results =
+        unsent === null ? [...this.#results.values()] : [...unsent].map((id) => this.#results.get(id)!);
+      this.#unsent = new Set();
+      try {
+        const report = { node, nodeId, session, sequence: sequence++, isComplete: unsent === null, results };
+        const { wantsAll, index } = await rpc().call('targets.report', report, { timeoutMs: reportMs });
+        if (wantsAll) this.#unsent = null;
+        onIndex(index);
+      } catch (error) {
+        if (!isExpected(error)) throw error;
+        // Nothing is left to say after the last target: the leader forgets a silent agent.
+        if (this.#results.size > 0) this.#unsent = null;
+        await sleep(clock, retryMs, signal);
+      }
+    }
+  }
+
+  #update(id: string): void {
+    const before = this.#results.get(id);
+    const view = this.runner.view(id);
+    if (before === undefined || view === undefined) return;
+    const { definition, successes, failures } = view;
+    const status = view.status !== 'stale' && isRefusal(view.lastResult) ? 'refused' : view.status;
+    const hasReachedThreshold =
+      status === 'critical'
+        ? failures >= definition.failuresBeforeCritical
+        : successes >= definition.successBeforePassing;
+    // Only the status after a first result has not passed the thresholds.
+    const isFirst = ['pending', 'stale', 'refused'].includes(before.status);
+    const isConfirmed = hasReachedThreshold || (!isFirst && (before.isConfirmed || status !== before.status));
+    if (status === before.status && isConfirmed === before.isConfirmed) return;
+    const output = status === before.status ? before.output : view.output.slice(0, reportedLengthMax);
+    this.#results.set(id, { ...before, status, isConfirmed, output });
+    this.#unsent?.add(id);
+    this.#changes.notify();
+  }
+}

@@ -1,0 +1,97 @@
+/** `rollcall apply PATH…`: stores fleet checks, targets and cron jobs on the servers. */
+import { Command } from 'commander';
+import { isRecord } from '../../../proto/type-guards.ts';
+import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
+import { formatProblem } from '../../config/problems.ts';
+import type { ApiApplied } from '../../http/applied/apply-schemas.ts';
+import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
+import { parseJson } from '../http-api.ts';
+import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+
+interface Options extends SharedOptions {
+  readonly dryRun?: boolean;
+  readonly prune?: boolean;
+  readonly by?: string;
+}
+
+type Change = ApiApplied['Changes'][number];
+
+export function command(io: Io): Command {
+  return withAgent(new Command())
+    .argument('<path...>', 'files, or directories of .yaml, .yml and .json files')
+    .option('--dry-run', 'only show the differences and the hosts that they affect')
+    .option('--prune', 'remove all stored definitions that these files do not have')
+    .option('--by <name>', 'the author, for the event (default: your user name)')
+    .action(async (paths: string[], options: Options) => {
+      const { definitions, problems } = await readAppliedFiles(paths);
+      for (const problem of problems) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
+      if (problems.some(({ level }) => level === 'error')) throw new Exit(exitFailed, 'nothing was applied');
+      if (Object.keys(definitions).length === 0) {
+        throw new Exit(
+          exitFailed,
+          'the files have no fleet_checks, targets or cron_jobs, so nothing was applied',
+        );
+      }
+      const api = apiOf(options, io);
+      const query = {
+        'dry-run': options.dryRun ? '' : undefined,
+        prune: options.prune ? '' : undefined,
+        by: options.by ?? userName(io),
+      };
+      const answer = parseJson<ApiApplied>(
+        await api.put('/v1/apply', query, JSON.stringify(definitions)),
+        api.base,
+      );
+      if (options.format === 'json') return printJson(io, answer);
+      const lines = [...answer.Changes.flatMap(linesOf), summary(answer, options)];
+      await io.print(`${lines.map(stripControlChars).join('\n')}\n`);
+      for (const warning of answer.Warnings) await io.printError(`warning: ${stripControlChars(warning)}\n`);
+    });
+}
+
+const signs = { add: '+', change: '~', remove: '-' };
+const kindNames = { fleet_checks: 'fleet check', targets: 'target', cron_jobs: 'cron job' };
+
+function linesOf({ Action, Kind, Name, Before, After, Hosts }: Change): string[] {
+  const title = `${signs[Action]} ${kindNames[Kind]} ${Name}${Hosts === null ? '' : `, on ${hostsText(Hosts)}`}`;
+  return [title, ...(Action === 'change' ? differences(Before, After, '') : [])];
+}
+
+function hostsText({ Count, Names }: NonNullable<Change['Hosts']>): string {
+  if (Count === 0) return 'no host';
+  const more = Count > Names.length ? ` and ${Count - Names.length} more` : '';
+  return `${Count} ${Count === 1 ? 'host' : 'hosts'}: ${Names.join(', ')}${more}`;
+}
+
+/** One line for each value that differs: `    checks[0].interval: 30s → 1m`. */
+function differences(before: unknown, after: unknown, path: string): string[] {
+  if (Array.isArray(before) && Array.isArray(after)) {
+    const length = Math.max(before.length, after.length);
+    return Array.from({ length }, (_, at) => differences(before[at], after[at], `${path}[${at}]`)).flat();
+  }
+  if (isRecord(before) && isRecord(after)) {
+    const keys = new Set([...Object.keys(before), ...Object.keys(after)]);
+    return [...keys].flatMap((key) =>
+      differences(before[key], after[key], path === '' ? key : `${path}.${key}`),
+    );
+  }
+  return JSON.stringify(before) === JSON.stringify(after)
+    ? []
+    : [`    ${path}: ${shown(before)} → ${shown(after)}`];
+}
+
+function shown(value: unknown): string {
+  if (value === undefined) return '(none)';
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}
+
+function summary({ Changes, Unchanged, Offset }: ApiApplied, { dryRun }: Options): string {
+  const count = (action: Change['Action']) => Changes.filter(({ Action }) => Action === action).length;
+  if (Changes.length === 0) return `No differences (${Unchanged} unchanged).`;
+  if (dryRun) {
+    return `Dry run: ${count('add')} to add, ${count('change')} to change, ${count('remove')} to remove, ${Unchanged} unchanged.`;
+  }
+  const hasNewJobs = Changes.some(({ Action, Kind }) => Action === 'add' && Kind === 'cron_jobs');
+  const hint = hasNewJobs ? ' `rollcall cron-jobs` shows the URLs of the jobs.' : '';
+  return `Applied as event ${Offset}: ${count('add')} added, ${count('change')} changed, ${count('remove')} removed, ${Unchanged} unchanged.${hint}`;
+}

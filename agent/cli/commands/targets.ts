@@ -1,0 +1,47 @@
+/** `rollcall targets [NAME]`: the status of each target, and what its agents see. */
+import { Command } from 'commander';
+import type { ApiTarget } from '../../http/applied/targets-schemas.ts';
+import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { parseJson, pathSegment } from '../http-api.ts';
+import { printTable } from '../output/table.ts';
+import type { Io } from '../terminal.ts';
+import { type WatchOptions, watch, withWatch } from '../watch.ts';
+
+export function command(io: Io): Command {
+  return withWatch(withAgent(new Command()))
+    .argument('[name]', 'one target, with the output that each agent got')
+    .action((name: string | undefined, options: SharedOptions & WatchOptions) =>
+      watch(options, io, (screen) =>
+        name === undefined ? list(options, screen) : show(name, options, screen),
+      ),
+    );
+}
+
+async function list(options: SharedOptions, io: Io): Promise<void> {
+  const api = apiOf(options, io);
+  const targets = parseJson<ApiTarget[]>(await api.get('/v1/targets'), api.base);
+  if (options.format === 'json') return printJson(io, targets);
+  if (targets.length === 0) return io.print('There are no targets. Define them with `rollcall apply`.\n');
+  const rows = targets.flatMap(({ Name, Checks }) =>
+    Checks.map(({ CheckID, Status, Agents }) => {
+      // Those that differ come first, because the column may be cut.
+      const differing = Agents.filter((agent) => agent.Status !== Status).map(
+        (agent) => `${agent.Node} (${agent.Status})`,
+      );
+      const agreeing = Agents.filter((agent) => agent.Status === Status).map(({ Node }) => Node);
+      return [Name, CheckID, Status, [...differing, ...agreeing].join(', ') || '(none)'];
+    }),
+  );
+  await printTable(io, ['Target', 'Check', 'Status', 'Agents'], rows);
+}
+
+async function show(name: string, options: SharedOptions, io: Io): Promise<void> {
+  const api = apiOf(options, io);
+  const target = parseJson<ApiTarget>(await api.get(`/v1/targets/${pathSegment(name)}`), api.base);
+  if (options.format === 'json') return printJson(io, target);
+  const rows = target.Checks.flatMap(({ CheckID, Status, Agents }) => [
+    [CheckID, '(majority)', Status, Agents.length === 0 ? 'No agent checks it.' : ''],
+    ...Agents.map((agent) => [CheckID, agent.Node, agent.Status, agent.Output.split('\n')[0]!]),
+  ]);
+  await printTable(io, ['Check', 'Agent', 'Status', 'Output'], rows);
+}

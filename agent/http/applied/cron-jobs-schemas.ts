@@ -1,0 +1,28 @@
+/** Schemas and descriptions of the routes in `cron-jobs.ts`. */
+import { z } from 'zod';
+import { text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const job = z.object({
+  Name: text,
+  Status: text,
+  Output: text,
+  LastRun: text.describe("When a run last reported its end, or ''."),
+  LateAfter: text.describe('The job is critical without a success until then.'),
+  Path: text.describe("Of its secret URL, at every agent; '' unless the token has `operator:write`."),
+});
+export type ApiCronJob = JsonOf<typeof job>;
+
+const ping = {
+  summary:
+    'A cron job reports its success; with `/start`, `/fail` or `/EXIT_CODE` after the secret, that. Needs no token.',
+  answer: 'text/plain',
+};
+
+export const operations = {
+  'GET /v1/cron-jobs': { summary: 'All cron jobs.', answer: z.array(job) },
+  'GET /v1/ping/{secret}': ping,
+  'HEAD /v1/ping/{secret}': ping,
+  'POST /v1/ping/{secret}': { ...ping, body: 'text/plain' },
+  'PUT /v1/ping/{secret}': { ...ping, body: 'text/plain' },
+} satisfies Operations;

@@ -1,0 +1,68 @@
+/** `/v1/cron-jobs`, and the secret URLs to which the jobs report, with the paths and answers of Healthchecks. */
+import type { Readable } from 'node:stream';
+import { ExpectedError } from '../../../proto/errors.ts';
+import type { ParamsOf } from '../../../proto/rpc.ts';
+import { reportedLengthMax } from '../../../proto/schema/constants.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, json, text } from '../response.ts';
+import { defineRoutes, type Route, type RouteContext } from '../route.ts';
+import type { ApiCronJob } from './cron-jobs-schemas.ts';
+
+const pingRoute: Route<never> = {
+  access: 'anyone',
+  handler: ping,
+  streams: true,
+  signed: true,
+  anyHost: true,
+  writes: true,
+};
+
+export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts'), {
+  'GET /v1/cron-jobs': { access: { filtered: ['node:read'] }, handler: list },
+  'GET /v1/ping/{secret}': pingRoute,
+  'HEAD /v1/ping/{secret}': pingRoute,
+  'POST /v1/ping/{secret}': pingRoute,
+  'PUT /v1/ping/{secret}': pingRoute,
+});
+
+async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiCronJob[]>> {
+  const { jobs } = await rpc.call('cron.list', {});
+  return json(
+    jobs.map(({ name, status, output, dueMs, reportedMs, secret }) => ({
+      Name: name,
+      Status: status,
+      Output: output,
+      LastRun: isoTime(reportedMs),
+      LateAfter: isoTime(dueMs),
+      Path: secret === '' ? '' : `/v1/ping/${secret}`,
+    })),
+  );
+}
+
+async function ping(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+  const [, secret, last = ''] = /^([\w-]{1,64})(?:\/([^/]*))?$/.exec(request.param) ?? [];
+  if (secret === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
+  const signal = signalOf(last);
+  await rpc.call('cron.ping', { secret, signal, body: await endOf(request.stream!) });
+  return text(200, 'OK');
+}
+
+function signalOf(last: string): ParamsOf<'cron.ping'>['signal'] {
+  if (last === '') return 'success';
+  if (last === 'start' || last === 'fail' || last === 'log') return last;
+  if (/^\d{1,3}$/.test(last) && Number(last) <= 255) return Number(last);
+  const message = 'the URL of a cron job may end in /start, /fail, /log or an exit code from 0 to 255';
+  throw new ExpectedError('BAD_REQUEST', message);
+}
+
+/** A job may send its whole log, and its error is at the end. A report is never refused for its size. */
+async function endOf(body: Readable): Promise<string> {
+  let kept = Buffer.alloc(0);
+  try {
+    for await (const chunk of body) kept = Buffer.concat([kept, chunk]).subarray(-reportedLengthMax);
+  } catch {
+    throw new ExpectedError('CONNECTION_LOST');
+  }
+  return kept.toString('utf8');
+}

@@ -1,0 +1,67 @@
+/** The fields of the table `applied`, and the functions that keep its lookups in step. */
+import { z } from 'zod';
+import type { AppliedKind } from '../../proto/schema/definitions/applied.ts';
+import { appliedSource } from '../../proto/schema/rpc/applied.ts';
+import { count } from './table.ts';
+
+/** `revision`: Raft index of the command that wrote it. */
+export const appliedRow = appliedSource.extend({ name: z.string(), revision: count });
+export type AppliedRow = Readonly<z.infer<typeof appliedRow>>;
+
+/** Times are Unix milliseconds. */
+export const cronRun = z.object({
+  name: z.string(),
+  /** Part of its URL. Must not be shown without `operator:write`. */
+  secret: z.string(),
+  /** The job is late without a success until then. Null until the leader has computed it: servers may have different time zone data. */
+  dueMs: z.number().nullable(),
+  /** Of a run that has reported its start, but not its end. */
+  startedMs: z.number().nullable(),
+  /** When a run last reported its end. */
+  reportedMs: z.number().nullable(),
+});
+export type CronRun = Readonly<z.infer<typeof cronRun>>;
+
+export interface AppliedState {
+  /** By kind and name. */
+  readonly applied: Record<AppliedKind, Map<string, AppliedRow>>;
+  /** Raft index of the last change of `applied`; 0 if there was none. */
+  appliedIndex: number;
+  /** Node names by target, and the reverse. Neither has empty entries. */
+  readonly targetAgents: Map<string, readonly string[]>;
+  readonly agentTargets: Map<string, Set<string>>;
+  /** By the name of the job, and that name by its secret. */
+  readonly cronRuns: Map<string, CronRun>;
+  readonly cronSecrets: Map<string, string>;
+}
+
+/** The id of the only check of a cron job. */
+export const cronCheckId = 'run';
+
+/** The topics in `Indexes` that change with what this agent has to run. */
+export function workTopics(node: string): readonly [ofAll: string, own: string] {
+  return ['fleet checks', `targets of ${node}`];
+}
+
+export function setAgents(state: AppliedState, target: string, agents: readonly string[]): void {
+  const { targetAgents, agentTargets } = state;
+  for (const node of targetAgents.get(target) ?? []) {
+    const targets = agentTargets.get(node)!;
+    targets.delete(target);
+    if (targets.size === 0) agentTargets.delete(node);
+  }
+  if (agents.length === 0) targetAgents.delete(target);
+  else targetAgents.set(target, agents);
+  for (const node of agents)
+    agentTargets.set(node, (agentTargets.get(node) ?? new Set<string>()).add(target));
+}
+
+/** Null removes the job. */
+export function setCronRun({ cronRuns, cronSecrets }: AppliedState, name: string, run: CronRun | null): void {
+  cronSecrets.delete(cronRuns.get(name)?.secret ?? '');
+  if (run === null) cronRuns.delete(name);
+  else {
+    cronRuns.set(name, run);
+    cronSecrets.set(run.secret, name);
+  }
+}

@@ -1,0 +1,124 @@
+/** Chooses the agents that check each target. An agent keeps its targets unless a move makes the spread or the load more even. */
+import { fnvMix, hashText } from '../../proto/hash.ts';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
+import type { Target } from '../../proto/schema/definitions/applied.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import { isSelected, refusalOn } from '../applied/definitions.ts';
+
+export interface Assignment {
+  readonly target: Target;
+  readonly agents: readonly string[];
+  /** All its agents have results, so one can be replaced while the others go on. */
+  readonly mayMove: boolean;
+}
+
+export interface AvailableAgent {
+  readonly row: NodeRow;
+  /** It has been available for some time. Only then does it take targets from agents that work, which it might give back soon. */
+  readonly isSettled: boolean;
+}
+
+export type Move = readonly [target: string, agents: readonly string[]];
+
+interface Candidate extends AvailableAgent {
+  readonly hash: number;
+  /** Number of targets. */
+  load: number;
+}
+
+/** Equal for targets that the same agents can check. */
+export function requirementsKey({ select, spread, checks }: Target): string {
+  return JSON.stringify([select, spread, checks.flatMap(({ rights }) => rights)]);
+}
+
+/**
+ * The targets whose agents have to change, with their new agents. Those that lack agents come first. Of any other, at most one agent
+ * is replaced, so repeat this until it returns nothing: then no single move would improve the spread, or the load by more than one.
+ */
+export function* planMoves(
+  assignments: readonly Assignment[],
+  available: readonly AvailableAgent[],
+): Work<Move[]> {
+  const all = available.map((agent): Candidate => ({ ...agent, hash: hashText(agent.row.name), load: 0 }));
+  const byRequirements = new Map<string, Map<string, Candidate>>();
+  const plans: Array<{ assignment: Assignment; candidates: Map<string, Candidate>; chosen: Candidate[] }> =
+    [];
+  for (const assignment of assignments) {
+    const { target, agents } = assignment;
+    const key = requirementsKey(target);
+    const candidates = byRequirements.get(key) ?? candidatesOf(target, all);
+    byRequirements.set(key, candidates);
+    const chosen = agents.flatMap((name) => candidates.get(name) ?? []).slice(0, target.agents);
+    for (const agent of chosen) agent.load += 1;
+    plans.push({ assignment, candidates, chosen });
+    yield;
+  }
+  const moves = new Map<string, readonly Candidate[]>();
+  for (const { assignment, candidates, chosen } of plans) {
+    const { target, agents } = assignment;
+    const kept = chosen.length;
+    while (chosen.length < Math.min(target.agents, candidates.size)) {
+      const agent = best(target, chosen, candidates, false)!;
+      agent.load += 1;
+      chosen.push(agent);
+    }
+    if (kept !== agents.length || kept !== chosen.length) moves.set(target.name, chosen);
+    yield;
+  }
+  for (const { assignment, candidates, chosen } of plans) {
+    const { target, mayMove } = assignment;
+    if (mayMove && !moves.has(target.name) && improve(target, chosen, candidates))
+      moves.set(target.name, chosen);
+    yield;
+  }
+  return [...moves].map(([target, agents]) => [target, agents.map(({ row }) => row.name)]);
+}
+
+function candidatesOf({ select, checks }: Target, all: readonly Candidate[]): Map<string, Candidate> {
+  const able = all.filter(({ row }) => isSelected(select, row) && refusalOn(row, checks) === null);
+  return new Map(able.map((agent) => [agent.row.name, agent]));
+}
+
+/** Replaces one of `chosen` if that is better. Each replacement lowers the shared values or the sum of the squared loads, so they end. */
+function improve(target: Target, chosen: Candidate[], candidates: ReadonlyMap<string, Candidate>): boolean {
+  for (const leaving of chosen.toSorted((a, b) => b.load - a.load)) {
+    const others = chosen.filter((agent) => agent !== leaving);
+    const next = best(target, others, candidates, true);
+    if (next === undefined) continue;
+    const gain = sharing(target, leaving, others) - sharing(target, next, others);
+    if (gain < 0 || (gain === 0 && leaving.load - next.load < 2)) continue;
+    leaving.load -= 1;
+    next.load += 1;
+    chosen[chosen.indexOf(leaving)] = next;
+    return true;
+  }
+  return false;
+}
+
+/** The candidate that shares its value of `spread` with the fewest of `chosen`, and of those the one with the fewest targets. */
+function best(
+  target: Target,
+  chosen: readonly Candidate[],
+  candidates: ReadonlyMap<string, Candidate>,
+  mustBeSettled: boolean,
+): Candidate | undefined {
+  const targetHash = hashText(target.name);
+  let found: Candidate | undefined;
+  let foundRank = Number.POSITIVE_INFINITY;
+  for (const agent of candidates.values()) {
+    if ((mustBeSettled && !agent.isSettled) || chosen.includes(agent)) continue;
+    // Ties are broken differently for each target. Otherwise the same agents would check together, and lose their majority together.
+    const tieBreak = (fnvMix(agent.hash, targetHash) >>> 0) / 2 ** 32;
+    const rank = sharing(target, agent, chosen) * loadMax + agent.load + tieBreak;
+    if (rank < foundRank) [found, foundRank] = [agent, rank];
+  }
+  return found;
+}
+
+/** More than the targets of one agent. */
+const loadMax = 1e6;
+
+/** How many of `others` have the same value of the key `spread`. Agents without that key count as one group. */
+function sharing({ spread }: Target, { row }: Candidate, others: readonly Candidate[]): number {
+  return spread === '' ? 0 : others.filter((other) => other.row.meta?.[spread] === row.meta?.[spread]).length;
+}

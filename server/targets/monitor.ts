@@ -1,0 +1,146 @@
+/**
+ * The leader's part in checking targets. Each round it finds the agents that are available, gives each target its agents, and only then
+ * compares their results with the catalog: so the agents that remain after a failure never decide without their replacements.
+ * While nothing changes, nothing is written.
+ */
+import { isExpected } from '../../proto/errors.ts';
+import { Notifier, sleep } from '../../proto/notifier.ts';
+import type { ParamsOf } from '../../proto/rpc.ts';
+import type { TargetStatus } from '../../proto/schema/rpc/applied.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
+import { agentNodes, parsedOrNull } from '../applied/definitions.ts';
+import type { AppliedRow } from '../fsm/applied-state.ts';
+import type { TargetUpdate } from '../fsm/commands/applied.ts';
+import type { LeaderContext } from '../leader/context.ts';
+import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
+import { Reports } from './reports.ts';
+import { TargetStatuses } from './statuses.ts';
+
+const roundMs = 500;
+/** Between two rounds that reports cause. */
+const gatherMs = 50;
+/** An agent that has been available for this long takes its share of the targets of other agents. */
+const settleMs = 60_000;
+/** While moves remain that only improve the load, they are planned again after this time. */
+const replanMs = 5_000;
+/** Limits for one Raft command. */
+const movesMax = 2_000;
+const updatesMax = 200;
+
+type Leader = Pick<LeaderContext, 'clock' | 'state' | 'propose' | 'gossip'>;
+
+/** One for each term. */
+export class TargetMonitor {
+  readonly #leader: Leader;
+  readonly #reports = new Reports();
+  readonly #statuses: TargetStatuses;
+  readonly #changes: Notifier;
+  /** Time that this server has run as the leader. A pause of its process does not count, because agents cannot report then. */
+  #nowMs = 0;
+  /** When each available agent became so. */
+  #availableSince = new Map<string, number>();
+  /** What the last plan was made from, and when to make the next one without a change. */
+  #planned = { inputs: '', againMs: 0 };
+  #hasNews = false;
+
+  constructor(leader: Leader, signal: AbortSignal) {
+    this.#leader = leader;
+    this.#statuses = new TargetStatuses(leader, this.#reports);
+    this.#changes = new Notifier(leader.clock);
+    void this.#run(signal);
+  }
+
+  /** Returns false if the agent has to send all its results. */
+  receive(report: ParamsOf<'targets.report'>): boolean {
+    const isAccepted = this.#reports.receive(report);
+    if (report.results.length > 0) {
+      this.#hasNews = true;
+      this.#changes.notify();
+    }
+    return isAccepted;
+  }
+
+  heardOf(node: string): void {
+    this.#reports.heardOf(node);
+  }
+
+  statusOf(row: AppliedRow): TargetStatus {
+    return this.#statuses.describe(row);
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, state } = this.#leader;
+    let lastMs = clock.nowMs();
+    while (!signal.aborted) {
+      const passedMs = Math.min(clock.nowMs() - lastMs, 2 * roundMs);
+      lastMs = clock.nowMs();
+      this.#nowMs += passedMs;
+      this.#hasNews = false;
+      const { agentTargets, catalog, applied } = state();
+      this.#reports.count(passedMs, agentTargets, (node) => catalog.node(node) !== undefined);
+      try {
+        if (applied.targets.size + applied.cron_jobs.size > 0) await this.#round(signal);
+      } catch (error) {
+        if (!isExpected(error)) throw error;
+      }
+      if (!this.#hasNews) await this.#changes.wait(roundMs, signal);
+      if (this.#hasNews) await sleep(clock, gatherMs, signal);
+    }
+  }
+
+  async #round(signal: AbortSignal): Promise<void> {
+    const { clock, state, propose } = this.#leader;
+    await this.#assign(signal);
+    const updates: TargetUpdate[] = [];
+    const { applied } = state();
+    const rows = [...applied.targets.values(), ...applied.cron_jobs.values()];
+    await runSliced(clock, this.#statuses.compare(rows, this.#nowMs, updates));
+    for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
+      await propose({ kind: 'targets.status', v: 1, updates: updates.slice(at, at + updatesMax) });
+    }
+  }
+
+  async #assign(signal: AbortSignal): Promise<void> {
+    const { clock, state, propose } = this.#leader;
+    const available = this.#availableAgents();
+    // The index of a row rises with its metadata and settings.
+    const agents = available.map(({ row, isSettled }) => `${row.name} ${row.modifyIndex} ${isSettled}`);
+    const inputs = `${state().appliedIndex} ${agents}`;
+    if (inputs === this.#planned.inputs && this.#nowMs < this.#planned.againMs) return;
+    const assignments = await runSliced(clock, this.#assignments());
+    const moves = await runSliced(clock, planMoves(assignments, available));
+    for (let at = 0; at < moves.length && !signal.aborted; at += movesMax) {
+      const some = moves.slice(at, at + movesMax);
+      const starting = some.flatMap(([, nodes]) => nodes).filter((node) => !state().agentTargets.has(node));
+      await propose({ kind: 'targets.assign', v: 1, moves: some });
+      for (const node of starting) this.#reports.assigned(node);
+    }
+    const isDone = moves.length === 0 && assignments.every(({ mayMove }) => mayMove);
+    this.#planned = { inputs, againMs: isDone ? Number.POSITIVE_INFINITY : this.#nowMs + replanMs };
+  }
+
+  #availableAgents(): AvailableAgent[] {
+    const rows = agentNodes(this.#leader.state()).filter(
+      ({ name, state }) => state === 'alive' && !this.#reports.isSilent(name),
+    );
+    const before = this.#availableSince;
+    this.#availableSince = new Map(rows.map(({ name }) => [name, before.get(name) ?? this.#nowMs]));
+    return rows.map((row) => ({
+      row,
+      isSettled: this.#nowMs - this.#availableSince.get(row.name)! >= settleMs,
+    }));
+  }
+
+  *#assignments(): Work<Assignment[]> {
+    const { applied, targetAgents } = this.#leader.state();
+    const assignments: Assignment[] = [];
+    yield* forEachSliced([...applied.targets.values()], (row) => {
+      const target = parsedOrNull('targets', row);
+      if (target === null) return;
+      const agents = targetAgents.get(row.name) ?? [];
+      assignments.push({ target, agents, mayMove: !this.#statuses.isWaiting(row, target) });
+    });
+    return assignments;
+  }
+}

@@ -1,0 +1,74 @@
+/** What the agents have reported about their targets, and which of them have stopped reporting. Only the leader has it, in memory. */
+import type { ParamsOf } from '../../proto/rpc.ts';
+import { appliedMax, type TargetResult } from '../../proto/schema/rpc/applied.ts';
+
+/** Agents report every 3 s. After this time without a report, the results of an agent are not fresh, and others take over. */
+const silentMsMax = 9_000;
+
+interface Reporter {
+  session: string;
+  sequence: number;
+  silentMs: number;
+  /** By `resultKey`. */
+  results: Map<string, TargetResult>;
+}
+
+function resultKey(target: string, check: string): string {
+  return `${target}/${check}`;
+}
+
+export class Reports {
+  readonly #reporters = new Map<string, Reporter>();
+  readonly #silent = new Set<string>();
+
+  /** Returns false if the report has only changes, and the earlier ones are missing. */
+  receive({ node, session, sequence, isComplete, results }: ParamsOf<'targets.report'>): boolean {
+    this.heardOf(node);
+    const known = this.#reporters.get(node);
+    const isSameSession = known?.session === session;
+    // A call that timed out may arrive after the next one.
+    if (isSameSession && sequence <= known.sequence) return true;
+    if (!isComplete && (!isSameSession || sequence !== known.sequence + 1)) return false;
+    const all = isComplete ? new Map<string, TargetResult>() : known!.results;
+    if (all.size + results.length > 2 * appliedMax.targets) return false;
+    for (const result of results) all.set(resultKey(result.target, result.check), result);
+    this.#reporters.set(node, { session, sequence, silentMs: 0, results: all });
+    return true;
+  }
+
+  /** The agent reaches the leader, so it can have targets again. */
+  heardOf(node: string): void {
+    this.#silent.delete(node);
+  }
+
+  /** Counts `passedMs` of silence for all agents that have targets or have reported. `exists`: the node is in the catalog. */
+  count(passedMs: number, assigned: ReadonlyMap<string, unknown>, exists: (node: string) => boolean): void {
+    for (const node of assigned.keys()) {
+      if (this.#reporters.has(node) || this.#silent.has(node)) continue;
+      this.#reporters.set(node, { session: '', sequence: 0, silentMs: -passedMs, results: new Map() });
+    }
+    for (const [node, reporter] of this.#reporters) {
+      reporter.silentMs += passedMs;
+      if (reporter.silentMs < silentMsMax) continue;
+      this.#reporters.delete(node);
+      if (assigned.has(node)) this.#silent.add(node);
+    }
+    for (const node of this.#silent) if (!exists(node)) this.#silent.delete(node);
+  }
+
+  /** An agent that had no targets has not reported either, so its time begins now. */
+  assigned(node: string): void {
+    const reporter = this.#reporters.get(node);
+    if (reporter?.results.size === 0) reporter.silentMs = 0;
+  }
+
+  isSilent(node: string): boolean {
+    return this.#silent.has(node);
+  }
+
+  /** Undefined if the agent has reported nothing for this revision of the target. */
+  resultOf(node: string, target: string, check: string, revision: number): TargetResult | undefined {
+    const result = this.#reporters.get(node)?.results.get(resultKey(target, check));
+    return result?.revision === revision ? result : undefined;
+  }
+}

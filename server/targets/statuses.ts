@@ -1,0 +1,162 @@
+/** Compares the verdict for each check of a target with the catalog, and finds what has lasted too long: a tie, or no result at all. */
+import { builtInChecks, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
+import type { Target } from '../../proto/schema/definitions/applied.ts';
+import { isReachable } from '../../proto/schema/member-report.ts';
+import type { AgentView, TargetStatus } from '../../proto/schema/rpc/applied.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import { parsedOrNull, unreadableText } from '../applied/definitions.ts';
+import type { AppliedRow } from '../fsm/applied-state.ts';
+import type { TargetUpdate } from '../fsm/commands/applied.ts';
+import type { LeaderContext } from '../leader/context.ts';
+import type { Reports } from './reports.ts';
+import { outputOf, summaryOf, type Verdict, verdictOf } from './verdict.ts';
+
+/** A tie or a lack of results is a problem after this many intervals. A check with `cron` counts as one with this interval. */
+const intervalsMax = 3;
+const cronIntervalMs = 60_000;
+/** Bounds of the time without any result. The lower one is for a takeover or a restart of the only agent. */
+const uncheckedMsMin = 15_000;
+const uncheckedMsMax = 60_000;
+
+type Check = Pick<TargetUpdate, 'check' | 'status' | 'output'>;
+
+export class TargetStatuses {
+  readonly #leader: Pick<LeaderContext, 'state' | 'gossip'>;
+  readonly #reports: Reports;
+  /** Since when a check has had a tie, or no agent, by `tie TARGET/CHECK` and `unchecked TARGET/CHECK`. Each round makes it anew. */
+  #since = new Map<string, number>();
+
+  constructor(leader: Pick<LeaderContext, 'state' | 'gossip'>, reports: Reports) {
+    this.#leader = leader;
+    this.#reports = reports;
+  }
+
+  /** Adds the changes of the catalog to `updates`. `rows` are all targets and cron jobs. */
+  *compare(rows: readonly AppliedRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
+    const before = this.#since;
+    const since = new Map<string, number>();
+    const lastedMs = (key: string) => nowMs - since.set(key, before.get(key) ?? nowMs).get(key)!;
+    yield* forEachSliced(rows, (row) => {
+      if (row.kind === 'targets') this.#compareTarget(row, lastedMs, updates);
+      this.#compareName(row, updates);
+    });
+    this.#since = since;
+  }
+
+  isWaiting(row: AppliedRow, { checks }: Target): boolean {
+    return checks.some(({ definition }) => this.#verdict(row, definition.id, 'pending').isWaiting);
+  }
+
+  describe(row: AppliedRow): TargetStatus {
+    const checks = this.#ownChecks(row).map(({ id, status }) => ({
+      id,
+      status,
+      agents: this.#views(row, id),
+    }));
+    return { name: row.name, checks };
+  }
+
+  #compareTarget(row: AppliedRow, lastedMs: (key: string) => number, updates: TargetUpdate[]): void {
+    const { name, revision } = row;
+    const { catalog, applied } = this.#leader.state();
+    // An `apply` may have replaced it since the round began.
+    if (applied.targets.get(name) !== row) return;
+    const update = (check: Check, views: readonly AgentView[] | null) => {
+      const evidence = views && {
+        Agents: views.map((view) => ({ Node: view.node, Status: view.status, Output: view.output })),
+      };
+      updates.push({ target: name, revision, ...check, evidence });
+    };
+    const target = parsedOrNull('targets', row);
+    const ties: string[] = [];
+    let isDecided = true;
+    for (const { id, status: current } of this.#ownChecks(row)) {
+      const { status, isTie, isChecked, isWaiting } = this.#verdict(row, id, current);
+      isDecided &&= !isTie && !isWaiting;
+      if (status !== current) {
+        const views = this.#views(row, id);
+        update({ check: id, status, output: outputOf(status, views) }, views);
+      }
+      if (isChecked && !isTie) continue;
+      const intervalMs = target?.checks.find(({ definition }) => definition.id === id)?.definition.intervalMs;
+      const limitMs = intervalsMax * (intervalMs || cronIntervalMs);
+      if (isTie) {
+        if (lastedMs(`tie ${name}/${id}`) >= limitMs) ties.push(id);
+      } else if (current !== 'stale') {
+        const uncheckedMs = Math.min(uncheckedMsMax, Math.max(uncheckedMsMin, limitMs));
+        if (lastedMs(`unchecked ${name}/${id}`) < uncheckedMs) continue;
+        const views = this.#views(row, id);
+        const output = target === null ? unreadableText(row) : uncheckedText(views);
+        update({ check: id, status: 'stale', output }, views);
+      }
+    }
+    const { disagreement } = builtInChecks;
+    const hasTie = catalog.check(name, disagreement.id) !== undefined;
+    if (ties.length > 0 && !hasTie) {
+      const output = ties.map((id) => tieText(id, this.#views(row, id))).join('\n');
+      update({ check: disagreement.id, status: 'warning', output }, this.#views(row, ties[0]!));
+    } else if (hasTie && isDecided) update({ check: disagreement.id, status: '', output: '' }, null);
+  }
+
+  /** The servers refuse an agent that has the name of a target or cron job, and its own log would be the only sign of that. */
+  #compareName({ name, revision }: AppliedRow, updates: TargetUpdate[]): void {
+    const { gossip, state } = this.#leader;
+    const { id } = builtInChecks.nameConflict;
+    const member = gossip.member(name);
+    const isConflict = member !== undefined && isReachable(member);
+    if (isConflict === (state().catalog.check(name, id) !== undefined)) return;
+    const output = `An agent also has the name ${name}, so its host is not monitored. Give one of them another name.`;
+    updates.push({
+      target: name,
+      revision,
+      check: id,
+      status: isConflict ? 'warning' : '',
+      output,
+      evidence: null,
+    });
+  }
+
+  #ownChecks({ name }: AppliedRow) {
+    return this.#leader
+      .state()
+      .catalog.checksOf(name)
+      .filter(({ id }) => !isReservedCheckId(id));
+  }
+
+  #agents({ name }: AppliedRow): readonly string[] {
+    return this.#leader.state().targetAgents.get(name) ?? [];
+  }
+
+  #verdict(row: AppliedRow, check: string, current: string): Verdict {
+    const votes = this.#agents(row).map((node) =>
+      this.#reports.resultOf(node, row.name, check, row.revision),
+    );
+    return verdictOf(current, votes);
+  }
+
+  #views(row: AppliedRow, check: string): AgentView[] {
+    return this.#agents(row).map((node) => {
+      const { status = 'pending', output = '' } =
+        this.#reports.resultOf(node, row.name, check, row.revision) ?? {};
+      return { node, status, output };
+    });
+  }
+}
+
+function uncheckedText(views: readonly AgentView[]): string {
+  const reason =
+    views.length === 0
+      ? 'no agent that may check this target is running and in contact with the servers'
+      : `none of its agents has a result (${summaryOf(views)})`;
+  const { output = '' } = views.find(({ status }) => status === 'refused') ?? {};
+  return `The status is unknown: ${reason}.\n${output}`.trim();
+}
+
+function tieText(check: string, views: readonly AgentView[]): string {
+  const { output = '' } =
+    views.find(({ status }) => status === 'critical') ??
+    views.find(({ status }) => status === 'warning') ??
+    {};
+  return `The agents disagree about the check ${check}, so it keeps its status: ${summaryOf(views)}.\n${output}`.trim();
+}

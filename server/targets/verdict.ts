@@ -1,0 +1,68 @@
+/** How the results of several agents become the status of one check of a target. */
+import type { AgentView, TargetResult } from '../../proto/schema/rpc/applied.ts';
+
+/** From the best to the worst. */
+const severities: readonly string[] = ['passing', 'warning', 'critical'];
+
+/** What an assigned agent has reported for the current definition; undefined if it has reported nothing yet. */
+export type Vote = Pick<TargetResult, 'status' | 'isConfirmed'> | undefined;
+
+export interface Verdict {
+  readonly status: string;
+  /** All results are in, and no status has a majority. */
+  readonly isTie: boolean;
+  /** At least one agent runs the check. */
+  readonly isChecked: boolean;
+  /** An agent has no usable result yet, but will have one. */
+  readonly isWaiting: boolean;
+}
+
+/**
+ * The status is the median of the results: critical if more than half are critical, passing if more than half are passing.
+ * With an even number, any status between the two middle results stays as it is.
+ *
+ * An agent whose result is still to come could have any, so the status changes only if it does so for all of them. Otherwise the
+ * first agent to report, to a new leader or after a move, would be a majority by itself.
+ */
+export function verdictOf(current: string, votes: readonly Vote[]): Verdict {
+  const now = severities.indexOf(current);
+  const results: number[] = [];
+  let awaited = 0;
+  for (const vote of votes) {
+    if (vote?.status === 'refused' || vote?.status === 'stale') continue;
+    const severity = severities.indexOf(vote?.status ?? '');
+    // The thresholds of a check, such as failures_before_critical, also hold for an agent that has just taken over.
+    const counts = severity !== -1 && (vote!.isConfirmed || now === -1 || severity === now);
+    if (counts) results.push(severity);
+    else awaited += 1;
+  }
+  const isChecked = votes.some(
+    (vote) => vote !== undefined && vote.status !== 'refused' && vote.status !== 'stale',
+  );
+  const isWaiting = awaited > 0;
+  if (results.length === 0) return { status: current, isTie: false, isChecked, isWaiting };
+  results.sort();
+  const total = results.length + awaited;
+  const lowest = results[Math.floor((total - 1) / 2) - awaited] ?? 0;
+  const highest = results[Math.floor(total / 2)] ?? severities.length - 1;
+  const isTie = !isWaiting && lowest !== highest;
+  if (now === -1)
+    return { status: lowest === highest ? severities[lowest]! : current, isTie, isChecked, isWaiting };
+  return { status: severities[Math.min(highest, Math.max(lowest, now))]!, isTie, isChecked, isWaiting };
+}
+
+/** The output of the check: what the majority saw, and who saw what. */
+export function outputOf(status: string, views: readonly AgentView[]): string {
+  const agreeing = views.filter((view) => view.status === status);
+  // If the results were passing, warning and critical, or two of them, the median may have no agent of its own.
+  const { output = '' } = agreeing[0] ?? views.find((view) => severities.includes(view.status)) ?? {};
+  const agents = views.length === 1 ? 'agent' : 'agents';
+  return `${output.trimEnd()}\n${agreeing.length} of ${views.length} ${agents}: ${summaryOf(views)}`.trim();
+}
+
+/** `web-1 critical, web-2 passing, web-3 no result yet` */
+export function summaryOf(views: readonly AgentView[]): string {
+  return views
+    .map(({ node, status }) => `${node} ${status === 'pending' ? 'no result yet' : status}`)
+    .join(', ');
+}

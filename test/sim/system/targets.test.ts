@@ -1,0 +1,184 @@
+/** Targets without an agent, checked by whole agents in virtual time. `ROLLCALL_SYSTEM_SEEDS` is the number of seeds, 70 in CI. */
+import { expect, test } from 'vitest';
+import { toldOf } from '../checkers/targets.ts';
+import { apply, callLeader, targetIntervalMs, targetOf } from './applying.ts';
+import { WholeSystem, type WholeSystemOptions } from './cluster.ts';
+import type { SystemHost } from './host.ts';
+import { runTargetsSeed } from './run-targets.ts';
+
+/** Client agents have the metadata `role: probe`, and a zone. */
+const onClients = (agents = 3) => ({ from: { agents, select: { meta: { role: 'probe' } } } });
+
+async function started(options: Partial<WholeSystemOptions> = {}): Promise<WholeSystem> {
+  const system = await WholeSystem.create({ seed: 'targets', servers: 3, agents: 4, ...options });
+  for (const host of system.clients)
+    host.configure = (config) => ({ ...config, nodeMeta: { role: 'probe' } });
+  system.start();
+  await system.clock.settleFor(10_000);
+  return system;
+}
+
+async function withPrinter(more: object, check: object = {}, options: Partial<WholeSystemOptions> = {}) {
+  const system = await started(options);
+  await apply(system, { targets: [targetOf(system, 'printer', more, check)] });
+  await system.clock.settleFor(10_000);
+  const checkers = () => system.devices.checkers('printer', system.hosts, targetIntervalMs);
+  const statuses = () =>
+    system.referenceLog.events
+      .filter(({ Node, Check }) => Node === 'printer' && Check === 'port')
+      .map(({ To }) => To);
+  const notified = () =>
+    system.receivers.arrivals
+      .filter(({ notification }) => notification.receiver === 'steady')
+      .flatMap(({ notification: { kind, alerts } }) =>
+        alerts.filter(({ node }) => node === 'printer').map(({ check }) => `${kind} ${check}`),
+      );
+  return { system, checkers, statuses, notified, wait: (ms: number) => system.clock.settleFor(ms) };
+}
+
+test('a failure and its end are one event and one notification each, with what each agent saw', async () => {
+  const { system, checkers, statuses, notified, wait } = await withPrinter({});
+  const names = checkers().map(({ name }) => name);
+  system.devices.set('printer', false);
+  await wait(15_000);
+  const { Evidence, Output } = system.referenceLog.events.findLast(({ Node }) => Node === 'printer')!;
+  const { Agents } = Evidence as { Agents: Array<{ Node: string; Status: string; Output: string }> };
+  expect(Agents.map(({ Node }) => Node).sort()).toEqual(names.sort());
+  expect(
+    Agents.filter((agent) => agent.Status === 'critical' && agent.Output.includes('ECONNREFUSED')),
+  ).toHaveLength(2);
+  expect(Output).toMatch(/^connect ECONNREFUSED printer:9100.*\n2 of 3 agents: /);
+  system.devices.set('printer', true);
+  await wait(15_000);
+  expect(statuses()).toEqual(['pending', 'passing', 'critical', 'passing']);
+  expect(notified()).toEqual(['firing port', 'resolved port']);
+});
+
+test('a dissenting agent is shown, and changes nothing even if it is the first to report to a new leader', async () => {
+  const { system, checkers, statuses, notified, wait } = await withPrinter(onClients());
+  const [dissenting, ...others] = checkers() as [SystemHost, ...SystemHost[]];
+  system.devices.blocked.add(dissenting);
+  await wait(30_000);
+  const { targets } = await callLeader(system, 'targets.list', { name: 'printer' });
+  const critical = targets[0]!.checks[0]!.agents.filter(({ status }) => status === 'critical');
+  expect(critical.map(({ node }) => node)).toEqual([dissenting.name]);
+  const repair = system.cut(others, system.servers, { traffic: ['rpc'] });
+  system.transferLeadership(system.servers.find(({ isLeader }) => !isLeader)!);
+  await wait(6_000);
+  repair();
+  await wait(30_000);
+  expect([statuses(), notified()]).toEqual([['pending', 'passing'], []]);
+});
+
+test.each([
+  ['is killed', (_: WholeSystem, host: SystemHost) => host.end('kill')],
+  ['is paused', (_: WholeSystem, host: SystemHost) => host.pause()],
+  ['is cut off', (system: WholeSystem, host: SystemHost) => void system.split([host])],
+  [
+    'loses only RPC',
+    (system: WholeSystem, host: SystemHost) => void system.split([host], { traffic: ['rpc'] }),
+  ],
+])(
+  'when the only agent of a target %s, another one checks within 15 s, and the status stays',
+  async (_, fail) => {
+    const { system, checkers, statuses, wait } = await withPrinter(onClients(1));
+    const [first] = checkers() as [SystemHost];
+    fail(system, first);
+    await wait(15_000);
+    expect(checkers().filter((host) => host !== first)).toHaveLength(1);
+    await wait(30_000);
+    expect(statuses()).toEqual(['pending', 'passing']);
+  },
+);
+
+test('one bad result of an agent that has just taken over does not get around failures_before_critical', async () => {
+  const { system, checkers, statuses, wait } = await withPrinter(onClients(1), {
+    failures_before_critical: 3,
+  });
+  const [first] = checkers() as [SystemHost];
+  first.end('kill');
+  system.devices.set('printer', false);
+  while (checkers().every((host) => host === first)) await wait(100);
+  system.devices.set('printer', true);
+  await wait(20_000);
+  expect(statuses()).toEqual(['pending', 'passing']);
+  system.devices.set('printer', false);
+  await wait(20_000);
+  expect(statuses()).toEqual(['pending', 'passing', 'critical']);
+});
+
+test('a tie keeps the status, and is a problem from three intervals on until it ends', async () => {
+  const { system, checkers, notified, wait } = await withPrinter(onClients(2));
+  const told = () => toldOf(system.referenceLog.events, 'printer', 'port');
+  system.devices.blocked.add(checkers()[0]!);
+  await wait(3 * targetIntervalMs - 500);
+  expect(told()).toEqual({ status: 'passing', hasTie: false });
+  await wait(2 * targetIntervalMs);
+  expect(told()).toEqual({ status: 'passing', hasTie: true });
+  system.devices.blocked.clear();
+  await wait(2 * targetIntervalMs);
+  expect(told()).toEqual({ status: 'passing', hasTie: false });
+  expect(notified()).toEqual(['firing _agent_disagreement', 'resolved _agent_disagreement']);
+});
+
+test('a restart of the only possible agent changes nothing; without it the status is unknown, which is notified', async () => {
+  const { system, statuses, notified, wait } = await withPrinter(onClients(), {}, { agents: 1 });
+  const [host] = system.clients as [SystemHost];
+  host.stop();
+  await wait(5_000);
+  host.start();
+  await wait(30_000);
+  expect(statuses()).toEqual(['pending', 'passing']);
+  host.end('kill');
+  await wait(30_000);
+  expect(system.referenceLog.events.findLast(({ Node }) => Node === 'printer')!.Output).toContain(
+    'The status is unknown: no agent',
+  );
+  host.start();
+  await wait(30_000);
+  expect(statuses()).toEqual(['pending', 'passing', 'stale', 'passing']);
+  expect(notified()).toEqual(['firing port', 'resolved port']);
+});
+
+test('nothing is written to Raft while nothing changes, and a new leader moves no target', async () => {
+  const system = await started();
+  const names = Array.from({ length: 14 }, (_, n) => `printer-${n}`);
+  await apply(system, { targets: names.map((name) => targetOf(system, name)) });
+  await system.clock.settleFor(10_000);
+  const index = () => system.leader!.api!.raftStatus()!.last_log_index;
+  const checkers = () =>
+    names.map((name) =>
+      system.devices.checkers(name, system.hosts, targetIntervalMs).map((host) => host.name),
+    );
+  const before = { index: index(), checkers: checkers() };
+  expect(
+    system.hosts.map(({ name }) => before.checkers.filter((hosts) => hosts.includes(name)).length),
+  ).toEqual(Array(7).fill(6));
+  await system.clock.settleFor(80_000);
+  expect(index()).toBe(before.index);
+  system.transferLeadership(system.servers.find(({ isLeader }) => !isLeader)!);
+  await system.clock.settleFor(80_000);
+  expect(checkers()).toEqual(before.checkers);
+});
+
+test('an agent with the name of a target does not replace it, and the target says so', async () => {
+  const { system, statuses, notified, wait } = await withPrinter({}, {}, { agents: 0 });
+  system.addHost('printer', false).start();
+  await wait(20_000);
+  system.devices.set('printer', false);
+  await wait(15_000);
+  expect(statuses()).toEqual(['pending', 'passing', 'critical']);
+  expect(notified()).toEqual(['firing _agent_name_conflict', 'firing port']);
+  expect(system.violations.list).toEqual([]);
+});
+
+const seeds = Array.from(
+  { length: Math.ceil(Number(process.env.ROLLCALL_SYSTEM_SEEDS ?? 1) / 10) },
+  (_, index) => index + 1,
+);
+
+test.each(seeds)('seed %i: the statuses of targets are true under all kinds of faults', async (seed) => {
+  const { violations, counts } = await runTargetsSeed({ seed, minutes: 3 });
+  expect(violations, `repeat with: npm run sim -- --targets --seed ${seed} --minutes 3`).toEqual([]);
+  expect(counts.compared).toBeGreaterThan(0);
+});
