@@ -44,6 +44,8 @@ const longSuites = [
   'interop/gossip',
   'interop/nomad',
   'interop/services',
+  'interop/snmpd',
+  'interop/starttls',
   'mutants/mutants',
   'server/notify/outage-replay',
   'sim/gossip/lifeguard',

@@ -2,7 +2,7 @@
 
 import type { Endpoint } from './host.ts';
 import type { LightAbortSignal } from './light-abort.ts';
-import type { TlsSettings } from './schema/definitions.ts';
+import type { StarttlsProtocol, TlsSettings } from './schema/definitions.ts';
 
 /** An expected network failure. */
 export class NetworkError extends Error {
@@ -43,6 +43,10 @@ export interface HttpRequest {
   readonly tls?: TlsSettings;
   /** Whether the response must have `certificate`, which is expensive to read. It is verified in any case. Default: false. */
   readonly needsCertificate?: boolean;
+  /** URL of the proxy, for redirects too; null: none. Default: that of the environment. */
+  readonly proxy?: string | null | undefined;
+  /** Name server for all host names of the request. Default: the sources of this host. */
+  readonly nameServer?: Endpoint | undefined;
   /** Unix socket to connect to instead of the URL's host. */
   readonly socketPath?: string;
   readonly signal?: LightAbortSignal;
@@ -75,8 +79,20 @@ export interface DialRequest {
   readonly timeoutMs: number;
   /** Null: no TLS. */
   readonly tls: TlsSettings | null;
+  /** Protocol in which to ask for TLS before the handshake. Default: none. */
+  readonly starttls?: StarttlsProtocol | undefined;
   readonly signal?: LightAbortSignal;
 }
+
+/** A UDP socket that is connected to one address. */
+export interface DatagramSocket {
+  send(datagram: Uint8Array): void;
+  onDatagram(listener: (datagram: Uint8Array) => void): void;
+  /** Aborts when the exchange has ended, for whatever reason. */
+  readonly closed: LightAbortSignal;
+}
+
+export type DatagramExchange<Result> = (socket: DatagramSocket) => Promise<Result>;
 
 /** Opens connections only to test them. Expected failures reject with a NetworkError. */
 export interface Dialer {
@@ -86,6 +102,11 @@ export interface Dialer {
   ): Promise<{ readonly certificate: CertificateFacts | null }>;
   /** Sends a datagram and waits for a response; false if none arrives. */
   udp(request: Omit<DialRequest, 'tls'>): Promise<boolean>;
+  /** Runs `exchange` with the addresses of the target, until it succeeds with one. A closed port and the timeout end it. */
+  exchangeDatagrams<Result>(
+    request: Omit<DialRequest, 'tls'>,
+    exchange: DatagramExchange<Result>,
+  ): Promise<Result>;
 }
 
 export interface Http2Request extends DialRequest {

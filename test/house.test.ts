@@ -44,6 +44,7 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   commander: /^agent\/cli\//,
   'terminal-kit': /^agent\/cli\/top\//,
   'dns-packet': /^agent\/dns\//,
+  'net-snmp': /^checks\/snmp\//,
   nodemailer: /^server\/notify\/receivers\//,
   ws: /^agent\/http\//,
 };

@@ -23,7 +23,8 @@ export interface Explained {
 /** Secrets are masked: a person who may read the configuration may not be allowed to read them. */
 const marks = new Map(allKeys.map(({ key, secret }) => [key, secret]));
 /** Keys, headers and variables that are hidden inside a setting of which only parts are secret. */
-const credentialName = /^(authorization|encrypt|password|routing_key|secret|tokens?|x-consul-token)$/i;
+const credentialName =
+  /^(authorization|encrypt|password|routing_key|secret|snmp_?(community|(auth|priv)_?password)|tokens?|x-consul-token)$/i;
 const hidden = '(hidden)';
 
 /** Keys that were expanded into the definitions and have no effect themselves. */

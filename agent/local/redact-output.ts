@@ -54,7 +54,8 @@ class Redactors {
 /** Checks from the HTTP API are not in the configuration. */
 function credentialsOf(spec: CheckSpec): string[] {
   return [
-    ...('url' in spec ? credentialsIn([['url', spec.url], ...spec.headers]) : []),
+    ...('url' in spec ? credentialsIn([['url', spec.url], ['proxy', spec.proxy], ...spec.headers]) : []),
+    ...('credentials' in spec ? credentialsIn(Object.entries(spec.credentials)) : []),
     ...('env' in spec ? credentialsIn(Object.entries(spec.env)) : []),
     ...('args' in spec ? credentialsInArgs(spec.args) : []),
   ];

@@ -26,7 +26,7 @@ export interface RunContext {
   readonly redact?: Redact;
 }
 
-/** Only `os_service` has state between runs. Expected failures, such as a refused connection, are critical results; only bugs throw. */
+/** Only `os_service` and `snmp` have state between runs. Expected failures, such as a refused connection, are critical results; only bugs throw. */
 export interface CheckType<Spec> {
   run(spec: Spec, context: RunContext): Promise<CheckResult>;
 }

@@ -1,6 +1,7 @@
 /** Compares an HTTP response to the `assert` key of a check. */
 import type { HttpResponse } from '../../proto/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
+import { matchesStars } from '../../proto/text/glob.ts';
 import { textOf } from '../output-buffer.ts';
 
 const dayMs = 86_400_000;
@@ -31,7 +32,11 @@ export function assertResponse(assertion: HttpAssertion | null, timed: TimedResp
     ...headerFailures(assertion, response),
     ...(bodyError && needsBody(assertion)
       ? [failure(`the body is incomplete: ${bodyError.message}`)]
-      : [...bodyFailures(assertion, response), ...jsonFailures(assertion, response)]),
+      : [
+          ...bodyFailures(assertion, response),
+          ...wholeBodyFailures(assertion, response),
+          ...jsonFailures(assertion, response),
+        ]),
     ...latencyFailures(assertion, latencyMs),
     ...certificateFailures(assertion, response, wallMs),
   ];
@@ -39,7 +44,10 @@ export function assertResponse(assertion: HttpAssertion | null, timed: TimedResp
 
 export function needsBody(assertion: HttpAssertion | null): boolean {
   if (assertion === null) return false;
-  return assertion.json.length + assertion.bodyContains.length + assertion.bodyLacks.length > 0;
+  const { json, bodyContains, bodyLacks, bodyIsOneOf, bodyIsNoneOf, bodyPatterns } = assertion;
+  return [json, bodyContains, bodyLacks, bodyIsOneOf, bodyIsNoneOf, bodyPatterns].some(
+    ({ length }) => length > 0,
+  );
 }
 
 export function needsCertificate(assertion: HttpAssertion | null): boolean {
@@ -60,27 +68,11 @@ function headerFailures({ headers }: HttpAssertion, response: HttpResponse): Fai
   return headers.flatMap(({ name, pattern }) => {
     const value = response.headers[name];
     if (value === undefined) return [failure(`header ${name} is missing`)];
-    return matches(pattern, value)
+    // Upper and lower case are equal in most headers.
+    return matchesStars(pattern.toLowerCase(), value.toLowerCase())
       ? []
       : [failure(`header ${name} is "${truncate(value)}", expected "${pattern}"`)];
   });
-}
-
-/** `*` matches any text. Upper and lower case are equal, as in most headers. */
-function matches(pattern: string, value: string): boolean {
-  const literals = pattern.toLowerCase().split('*');
-  const text = value.toLowerCase();
-  if (literals.length === 1) return text === literals[0];
-  const first = literals[0]!;
-  const last = literals.at(-1)!;
-  if (!text.startsWith(first) || !text.endsWith(last)) return false;
-  let end = first.length;
-  for (const literal of literals.slice(1, -1)) {
-    const start = text.indexOf(literal, end);
-    if (start === -1) return false;
-    end = start + literal.length;
-  }
-  return end <= text.length - last.length;
 }
 
 function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: HttpResponse): Failure[] {
@@ -97,6 +89,29 @@ function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: Http
   ];
 }
 
+function wholeBodyFailures(assertion: HttpAssertion, response: HttpResponse): Failure[] {
+  const { bodyIsOneOf, bodyIsNoneOf, bodyPatterns } = assertion;
+  if (bodyIsOneOf.length + bodyIsNoneOf.length + bodyPatterns.length === 0) return [];
+  const body = textOf(response.body).trim();
+  const isTooLong = response.body.length > bodyAssertedBytesMax;
+  const is = `body is ${truncate(JSON.stringify(body))}`;
+  const texts: string[] = [];
+  if (bodyIsOneOf.length > 0 && (isTooLong || !bodyIsOneOf.includes(body))) {
+    texts.push(`${is}, expected ${alternatives(bodyIsOneOf)}`);
+  }
+  if (bodyIsNoneOf.includes(body)) texts.push(`${is}, expected another one`);
+  for (const pattern of bodyPatterns) {
+    // The end of a long body is unknown.
+    const isMatch = matchesStars(pattern, body) && (!isTooLong || pattern.endsWith('*'));
+    if (!isMatch) texts.push(`body does not match "${pattern}"`);
+  }
+  return texts.map((text) => failure(isTooLong ? `${text}; ${tooLong}` : text));
+}
+
+function alternatives(values: readonly unknown[]): string {
+  return values.map((value) => JSON.stringify(value)).join(' or ');
+}
+
 function jsonFailures({ json }: HttpAssertion, response: HttpResponse): Failure[] {
   if (json.length === 0) return [];
   if (response.body.length > bodyAssertedBytesMax) return [failure(tooLong)];
@@ -108,7 +123,7 @@ function jsonFailures({ json }: HttpAssertion, response: HttpResponse): Failure[
   }
   return json.flatMap((expected) => {
     const value = valueAt(root, expected.path);
-    const difference = value === undefined ? 'is missing' : compareJson(expected, value);
+    const difference = value === undefined ? compareMissing(expected) : compareJson(expected, value);
     return difference === null ? [] : [failure(`${expected.text} ${difference}`)];
   });
 }
@@ -116,20 +131,46 @@ function jsonFailures({ json }: HttpAssertion, response: HttpResponse): Failure[
 function valueAt(root: unknown, path: JsonExpectation['path']): unknown {
   let value = root;
   for (const key of path) {
-    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, key)) return undefined;
-    value = (value as Record<string | number, unknown>)[key];
+    if (typeof value === 'string' && key === 'length') value = [...value].length;
+    else if (typeof value !== 'object' || value === null) return undefined;
+    else if (Object.hasOwn(value, key)) value = (value as Record<string | number, unknown>)[key];
+    else value = key === 'length' ? Object.keys(value).length : undefined;
   }
   return value;
 }
 
-function compareJson({ equals, not, min, max }: JsonExpectation, value: unknown): string | null {
+function compareMissing({ path, text, exists, noneOf, ...others }: JsonExpectation): string | null {
+  const isOptional =
+    exists === false || (!exists && noneOf !== undefined && Object.keys(others).length === 0);
+  return isOptional ? null : 'is missing';
+}
+
+function compareJson(expected: JsonExpectation, value: unknown): string | null {
+  const { equals, not, oneOf, noneOf, pattern, exists } = expected;
   const is = `is ${truncate(JSON.stringify(value))}`;
   if (equals !== undefined && value !== equals) return `${is}, expected ${JSON.stringify(equals)}`;
-  if (not !== undefined && value === not) return `${is}, expected another value`;
-  if (min === undefined && max === undefined) return null;
-  if (typeof value !== 'number') return `${is}, expected a number`;
-  if (min !== undefined && value < min) return `${is}, expected at least ${min}`;
-  return max !== undefined && value > max ? `${is}, expected at most ${max}` : null;
+  if (oneOf?.every((allowed) => value !== allowed)) return `${is}, expected ${alternatives(oneOf)}`;
+  if (value === not || noneOf?.some((forbidden) => value === forbidden))
+    return `${is}, expected another value`;
+  if (exists === (value === null)) return `${is}, expected ${exists ? 'a value' : 'no value'}`;
+  if (
+    pattern !== undefined &&
+    !matchesStars(pattern, typeof value === 'string' ? value : JSON.stringify(value))
+  ) {
+    return `${is}, expected "${pattern}"`;
+  }
+  const range = missedRange(expected, value);
+  return range === null ? null : `${is}, expected ${range}`;
+}
+
+function missedRange({ min, max, below }: JsonExpectation, value: unknown): string | null {
+  if ((min ?? max ?? below) === undefined) return null;
+  // Many APIs put large and decimal numbers in strings.
+  const number = typeof value === 'string' && /^-?\d+(?:\.\d+)?$/.test(value) ? Number(value) : value;
+  if (typeof number !== 'number') return 'a number';
+  if (min !== undefined && number < min) return `at least ${min}`;
+  if (below !== undefined && number >= below) return `less than ${below}`;
+  return max !== undefined && number > max ? `at most ${max}` : null;
 }
 
 function latencyFailures({ warningMs, criticalMs }: HttpAssertion, latencyMs: number): Failure[] {

@@ -40,6 +40,8 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           bodyBytesMax: needsBody(spec.assertion) ? bodyAssertedBytesMax + 1 : outputBytesMax,
           redirectsMax: spec.followRedirects ? redirectsMax : 0,
           tls: spec.tls,
+          proxy: spec.proxy,
+          nameServer: spec.nameServer,
           needsCertificate: needsCertificate(spec.assertion),
           signal,
         });

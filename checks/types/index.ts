@@ -49,6 +49,7 @@ const entries: { readonly [Name in RunnableName]: Entry<Name> } = {
   dns: ['network', async ({ resolver }) => (await import('./dns.ts')).dnsCheck(resolver)],
   tls: ['network', async ({ dialer, clock }) => (await import('./tls.ts')).tlsCheck(dialer, clock)],
   icmp: ['process', async ({ sandbox }) => (await import('./icmp.ts')).icmpCheck(sandbox)],
+  snmp: ['network', async ({ dialer, clock }) => (await import('./snmp.ts')).snmpCheck(dialer, clock)],
   alias: ['network', async ({ aliases }) => (await import('./alias.ts')).aliasCheck(aliases)],
   disk: ['host', async ({ facts, clock }) => (await import('./disk.ts')).diskCheck(facts, clock)],
   memory: ['host', async ({ facts }) => (await import('./memory.ts')).memoryCheck(facts)],

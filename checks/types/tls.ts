@@ -10,10 +10,17 @@ const dayMs = 86_400_000;
 
 export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckType<SpecOf<'tls'>> {
   return {
-    async run({ target, tls, warningDays, criticalDays }, { timeoutMs, signal }) {
+    async run({ target, tls, starttls, warningDays, criticalDays }, { timeoutMs, signal }) {
       const title = `TLS ${formatAddress(target)}`;
       try {
-        const { certificate } = await dialer.tcp({ target, tls, timeoutMs, signal, needsCertificate: true });
+        const { certificate } = await dialer.tcp({
+          target,
+          tls,
+          starttls,
+          timeoutMs,
+          signal,
+          needsCertificate: true,
+        });
         if (certificate === null) return critical(`${title}: the server presented no certificate`);
         const { validToMs, isAuthority, subject } = certificate;
         const days = (validToMs - clock.wallMs()) / dayMs;

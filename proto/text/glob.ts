@@ -28,6 +28,22 @@ export function matchesGlob(pattern: string, text: string): boolean {
   return at === wanted.length;
 }
 
+/** For values that are not names: only `*` is special, and case counts. */
+export function matchesStars(pattern: string, text: string): boolean {
+  const literals = pattern.split('*');
+  if (literals.length === 1) return text === literals[0];
+  const first = literals[0]!;
+  const last = literals.at(-1)!;
+  if (!text.startsWith(first) || !text.endsWith(last)) return false;
+  let end = first.length;
+  for (const literal of literals.slice(1, -1)) {
+    const start = text.indexOf(literal, end);
+    if (start === -1) return false;
+    end = start + literal.length;
+  }
+  return end <= text.length - last.length;
+}
+
 /** Separates the patterns that begin with `!`, and removes that sign. */
 export function splitPatterns(patterns: readonly string[]): { included: string[]; excluded: string[] } {
   return {

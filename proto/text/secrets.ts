@@ -3,7 +3,7 @@ import { unescape as percentDecode } from 'node:querystring';
 
 /** Only the end of a name counts: `PASSWORD_FILE` and `KEYSPACE` are not secret. */
 const secretName =
-  /(?:auth|authorization|cookie|credentials?|key|pass|passphrase|passwd|password|_pwd|secret|sig|signature|token)$/i;
+  /(?:auth|authorization|community|cookie|credentials?|key|pass|passphrase|passwd|password|_pwd|secret|sig|signature|token)$/i;
 const publicHeader = /^(?:accept.*|connection|content-.*|host|user-agent)$/i;
 /** Usual in the URLs of receivers, and also in their error messages. */
 const publicWord =

@@ -8,9 +8,11 @@ import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { Address, Lookup } from '../dns/lookup.ts';
 import { certificateOf } from './certificates.ts';
 import { connectTcp, nextAddressMs, startTls } from './connect.ts';
+import { exchangeWith } from './datagrams.ts';
 import { withinDeadline } from './deadline.ts';
 import { firstSuccess } from './first-success.ts';
 import { networkError, timeoutError } from './network-error.ts';
+import { requestTls } from './starttls.ts';
 import { tlsOptions } from './tls-options.ts';
 
 export function hostDialer(lookup: Lookup): Dialer {
@@ -25,6 +27,14 @@ export function hostDialer(lookup: Lookup): Dialer {
         return { certificate };
       }),
     udp: (request) => dial(request, 'udp', (signal) => sendEmptyDatagram(request, lookup, signal)),
+    exchangeDatagrams: (request, exchange) =>
+      dial(request, 'udp', async (signal) => {
+        const { host, port } = request.target;
+        const attempts = (await lookup(host, signal)).map(
+          (address) => (stop: LightAbortSignal) => exchangeWith(address, port, exchange, stop),
+        );
+        return firstSuccess(attempts, nextAddressMs, signal);
+      }),
   };
 }
 
@@ -44,13 +54,14 @@ async function dial<Result>(
 
 /** A connected socket, with TLS if the request has settings for it. `alpn` are the protocols to offer. */
 export async function connect(
-  { target, tls }: Pick<DialRequest, 'target' | 'tls'>,
+  { target, tls, starttls }: Pick<DialRequest, 'target' | 'tls' | 'starttls'>,
   lookup: Lookup,
   signal: LightAbortSignal,
   alpn: readonly string[] = [],
 ): Promise<net.Socket> {
   const options = tls === null ? null : await tlsOptions(tls, target.host);
   const socket = await connectTcp(target, lookup, signal);
+  if (starttls !== undefined) await requestTls(socket, starttls, signal);
   return options === null ? socket : startTls(socket, { ...options, ALPNProtocols: [...alpn] }, signal);
 }
 

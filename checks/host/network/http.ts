@@ -15,6 +15,7 @@ import {
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import type { Lookup } from '../dns/lookup.ts';
+import { lookupAt } from '../dns/lookup-at.ts';
 import { certificateOf } from './certificates.ts';
 import { connectUnix } from './connect.ts';
 import { unlessAborted, withinDeadline } from './deadline.ts';
@@ -100,7 +101,7 @@ function percentEncode(byte: string): string {
 
 async function send(request: HttpRequest, context: Context): Promise<HttpResponse> {
   const url = new URL(request.url);
-  const proxy = request.socketPath === undefined ? context.proxyFor(url) : null;
+  const proxy = proxyOf(request, url, context);
   let socket: Socket | undefined;
   try {
     socket = await connect(request, url, proxy, context);
@@ -127,14 +128,21 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
   }
 }
 
+function proxyOf({ socketPath, proxy }: HttpRequest, url: URL, { proxyFor }: Context): URL | null {
+  if (socketPath !== undefined || proxy === null) return null;
+  return proxy === undefined ? proxyFor(url) : new URL(proxy);
+}
+
 function connect(
   request: HttpRequest,
   url: URL,
   proxy: URL | null,
-  { lookup, signal }: Context,
+  { lookup: ofHost, signal }: Context,
 ): Promise<Socket> {
   if (request.socketPath !== undefined) return connectUnix(request.socketPath, signal);
-  return connectToUrl(url, { proxy, tls: request.tls, protocols: ['h2', 'http/1.1'], lookup, signal });
+  const { tls, nameServer, timeoutMs } = request;
+  const lookup = nameServer === undefined ? ofHost : lookupAt(nameServer, ofHost, timeoutMs);
+  return connectToUrl(url, { proxy, tls, protocols: ['h2', 'http/1.1'], lookup, signal });
 }
 
 type Exchanged = Required<Omit<HttpResponse, 'certificate'>>;

@@ -2,6 +2,7 @@
 import * as host from './host-checks.ts';
 import * as network from './network-checks.ts';
 import * as program from './program-checks.ts';
+import { snmp } from './snmp-check.ts';
 
 /** If a definition has keys of several types, the first one in this list applies, as in Consul. */
 export const checkTypeSchemas = [
@@ -15,6 +16,7 @@ export const checkTypeSchemas = [
   network.dns,
   network.tls,
   network.icmp,
+  snmp,
   host.ttl,
   host.alias,
   program.osService,

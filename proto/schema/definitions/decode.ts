@@ -45,7 +45,7 @@ const openWhenEmpty = new Set(['status']);
 const problemsMax = 100;
 
 /** Words that Go writes in capital letters. */
-const initialisms = new Set(['id', 'http', 'tcp', 'udp', 'grpc', 'tls', 'ttl', 'os', 'dns', 'icmp']);
+const initialisms = new Set(['id', 'http', 'tcp', 'udp', 'grpc', 'tls', 'ttl', 'os', 'dns', 'icmp', 'snmp']);
 
 export function decode<Schema extends z.ZodType>(
   schema: Schema,
@@ -183,6 +183,10 @@ function fromIssue(issue: z.core.$ZodIssue, { path, field }: InputPlace, value: 
   const consul = consulTexts[field];
   if (consul !== undefined && value !== undefined) {
     return problem(path, messageOfIssue(issue, value), { consul });
+  }
+  // Other messages show the value.
+  if (typeof value === 'number' && /^snmp_(?:community|\w+_password)$/.test(field)) {
+    return problem(path, 'must be a string: put it in quotes');
   }
   switch (issue.code) {
     case 'invalid_type':

@@ -161,7 +161,7 @@ function durationLimit<Fallback>(
   return fallback;
 }
 
-interface LimitPair<Value> {
+export interface LimitPair<Value> {
   readonly warning: Value;
   readonly critical: Value;
 }

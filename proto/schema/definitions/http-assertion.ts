@@ -14,10 +14,27 @@ const expectation = z.union(
       not: scalar.optional().describe('Forbidden value.'),
       min: z.number().optional().describe('Lowest allowed number.'),
       max: z.number().optional().describe('Highest allowed number.'),
+      below: z.number().optional().describe('The number has to be less than this.'),
+      one_of: z.array(scalar).min(1).optional().describe('Allowed values.'),
+      none_of: z
+        .array(scalar)
+        .optional()
+        .describe('Forbidden values. Unlike with not, the value may be missing.'),
+      pattern: z.string().optional().describe('Pattern for the whole value; * matches any text.'),
+      exists: z
+        .boolean()
+        .optional()
+        .describe('With false the value has to be missing or null, with true neither.'),
     }),
   ],
-  { error: 'must be a value, or a map with equals, not, min or max' },
+  {
+    error: 'must be a value, or a map with equals, not, min, max, below, one_of, none_of, pattern or exists',
+  },
 );
+
+const bodies = z.union([z.string(), z.array(z.string()).min(1)], {
+  error: 'must be a string or a list of strings; put a number in quotes',
+});
 
 const statuses = z.union([z.int(), z.string(), z.array(z.union([z.int(), z.string()]))], {
   error: 'must be a status such as 200, "2xx" or "200-204", or a list of them',
@@ -31,10 +48,19 @@ export const assertion = z
     header: z.record(z.string(), z.string()).optional().describe('Values of headers; * matches any text.'),
     body: textOrList.optional().describe('Texts that the body has to contain.'),
     body_not: textOrList.optional().describe('Texts that the body must not contain.'),
+    body_equals: bodies
+      .optional()
+      .describe('The whole body, or a list of allowed ones. White space at both ends is ignored.'),
+    body_not_equals: bodies.optional().describe('What the whole body must not be; "" forbids an empty one.'),
+    body_pattern: textOrList
+      .optional()
+      .describe('Patterns that the whole body has to match; * matches any text.'),
     json: z
       .record(z.string(), expectation)
       .optional()
-      .describe('What the body holds as JSON: "$.status": green, "$.queue[0].depth": { max: 100 }.'),
+      .describe(
+        'What the body holds as JSON: "$.status": green, "$.queue[0].depth": { max: 100 }. "$.queue.length" is the length of a list or a string, or the number of keys.',
+      ),
     latency: z
       .strictObject({
         warning: duration.optional().describe('Threshold for warning, such as 500ms.'),
@@ -67,6 +93,11 @@ export interface JsonExpectation {
   readonly not?: string | number | boolean | null;
   readonly min?: number;
   readonly max?: number;
+  readonly below?: number;
+  readonly oneOf?: ReadonlyArray<string | number | boolean | null>;
+  readonly noneOf?: ReadonlyArray<string | number | boolean | null>;
+  readonly pattern?: string;
+  readonly exists?: boolean;
 }
 
 export interface HttpAssertion {
@@ -75,6 +106,10 @@ export interface HttpAssertion {
   readonly headers: ReadonlyArray<{ readonly name: string; readonly pattern: string }>;
   readonly bodyContains: readonly string[];
   readonly bodyLacks: readonly string[];
+  /** Allowed and forbidden bodies, without white space at their ends. Empty: no such requirement. */
+  readonly bodyIsOneOf: readonly string[];
+  readonly bodyIsNoneOf: readonly string[];
+  readonly bodyPatterns: readonly string[];
   readonly json: readonly JsonExpectation[];
   readonly warningMs: number | null;
   readonly criticalMs: number | null;
@@ -95,6 +130,9 @@ export function assertionOf(raw: z.output<typeof assertion>, refuse: Refuse): Ht
     })),
     bodyContains: [raw.body ?? []].flat(),
     bodyLacks: [raw.body_not ?? []].flat(),
+    bodyIsOneOf: [raw.body_equals ?? []].flat().map((text) => text.trim()),
+    bodyIsNoneOf: [raw.body_not_equals ?? []].flat().map((text) => text.trim()),
+    bodyPatterns: [raw.body_pattern ?? []].flat().map((text) => text.trim()),
     json: Object.entries(raw.json ?? {}).map(([text, wanted]) => jsonExpectation(text, wanted, refuse)),
     warningMs: latency.warning,
     criticalMs: latency.critical,
@@ -120,11 +158,16 @@ function jsonExpectation(
   wanted: z.output<typeof expectation>,
   refuse: Refuse,
 ): JsonExpectation {
-  const bounds = typeof wanted === 'object' && wanted !== null ? wanted : { equals: wanted };
-  if ('min' in bounds && bounds.min !== undefined && bounds.max !== undefined && bounds.min > bounds.max) {
+  const path = jsonPath(text, refuse);
+  if (typeof wanted !== 'object' || wanted === null) return { path, text, equals: wanted };
+  const { one_of: oneOf, none_of: noneOf, ...bounds } = wanted;
+  if (bounds.exists === false && Object.keys(wanted).length > 1) {
+    refuse(['assert', 'json', text, 'exists'], 'is false, so the other keys have no effect');
+  }
+  if (bounds.min !== undefined && bounds.max !== undefined && bounds.min > bounds.max) {
     refuse(['assert', 'json', text, 'min'], `must not be above max (${bounds.max})`);
   }
-  return { path: jsonPath(text, refuse), text, ...bounds };
+  return { path, text, ...bounds, ...(oneOf && { oneOf }), ...(noneOf && { noneOf }) };
 }
 
 function statusRange(text: string | number, refuse: Refuse): StatusRange {

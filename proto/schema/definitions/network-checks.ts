@@ -16,6 +16,8 @@ import { assertion, assertionOf } from './http-assertion.ts';
 
 const asked = { timetable: 'required', timeoutMs: networkTimeoutMs } as const;
 
+const dnsServerKey = z.string().optional().describe("Name server to ask, HOST[:PORT]; default: the host's.");
+
 export const http = checkTypeSchema({
   type: 'http',
   chosenBy: ['http'],
@@ -32,6 +34,13 @@ export const http = checkTypeSchema({
       .describe('Headers to send; each has a list of values.'),
     body: z.string().optional().describe('Body of the request.'),
     disable_redirects: z.boolean().optional().describe('Do not follow redirects.'),
+    proxy: z
+      .string()
+      .optional()
+      .describe(
+        'Proxy for this check, http[s]://[USER:PASSWORD@]HOST:PORT, or "none"; default: HTTP_PROXY, HTTPS_PROXY and NO_PROXY of the agent.',
+      ),
+    dns_server: dnsServerKey,
     ...tlsKeys,
     assert: assertion.optional(),
   },
@@ -53,12 +62,18 @@ export const http = checkTypeSchema({
         refuse('header', `"${name}" is not a valid header name`);
       if (/[^\t\x20-\x7e\x80-\uffff]/.test(value)) refuse('header', `the value of ${name} cannot be sent`);
     }
+    const { proxy = '' } = raw;
+    if (proxy !== '' && proxy !== 'none' && !(/^https?:\/\//i.test(proxy) && URL.canParse(proxy))) {
+      refuse('proxy', 'must be "none" or a URL that begins with http:// or https://; SOCKS is not supported');
+    }
     return {
       url,
       method,
       headers,
       body: raw.body ?? '',
       followRedirects: !(raw.disable_redirects ?? false),
+      ...(proxy !== '' && { proxy: proxy === 'none' ? null : proxy }),
+      ...(raw.dns_server && { nameServer: endpointField('dns_server', raw.dns_server, refuse, 53) }),
       tls: tlsSettings(raw, refuse),
       assertion: raw.assert === undefined ? null : assertionOf(raw.assert, refuse),
     };
@@ -140,7 +155,7 @@ export const dns = checkTypeSchema({
       .enum(['A', 'AAAA', 'CNAME', 'MX', 'NS', 'PTR', 'SRV', 'TXT'])
       .optional()
       .describe('Record type; default: A.'),
-    dns_server: z.string().optional().describe("Server to ask, HOST[:PORT]; default: the host's."),
+    dns_server: dnsServerKey,
     dns_expect: z.array(z.string()).optional().describe('Answers that must all be there.'),
   },
   spec(raw, refuse) {
@@ -152,6 +167,18 @@ export const dns = checkTypeSchema({
   },
 });
 
+const starttls = z.enum(['smtp', 'imap', 'pop3', 'ftp', 'ldap', 'postgres']);
+export type StarttlsProtocol = z.output<typeof starttls>;
+
+const starttlsPorts: Readonly<Record<StarttlsProtocol, number>> = {
+  smtp: 25,
+  imap: 143,
+  pop3: 110,
+  ftp: 21,
+  ldap: 389,
+  postgres: 5432,
+};
+
 export const tls = checkTypeSchema({
   type: 'tls',
   chosenBy: ['tls'],
@@ -161,6 +188,11 @@ export const tls = checkTypeSchema({
       .string()
       .optional()
       .describe('HOST:PORT whose certificate must be good for more days than the limits.'),
+    starttls: starttls
+      .optional()
+      .describe(
+        'Protocol in which to ask for TLS first, on a port that begins without it. Sets the default port.',
+      ),
     warning: limit.optional(),
     critical: limit.optional(),
     ...tlsKeys,
@@ -172,7 +204,8 @@ export const tls = checkTypeSchema({
     };
     const { warning, critical } = orderedLimits('lower', raw, limits, refuse);
     return {
-      target: endpointField('tls', raw.tls ?? '', refuse, 443),
+      target: endpointField('tls', raw.tls ?? '', refuse, raw.starttls ? starttlsPorts[raw.starttls] : 443),
+      ...(raw.starttls && { starttls: raw.starttls }),
       tls: tlsSettings(raw, refuse),
       warningDays: warning,
       criticalDays: critical,

@@ -71,3 +71,11 @@ test('explain hides tokens in the URLs of receivers', () => {
     'notify.receivers[1].password': '(hidden)',
   });
 });
+
+test('explain masks the secrets of SNMP and of a proxy', () => {
+  const text = `checks: [{snmp_community: swordfish, snmp_auth_password: swordfish}, {proxy: "http://ann:swordfish@proxy"}]
+services: [{check: {SNMPPrivPassword: swordfish}}]`;
+  const shown = JSON.stringify(explain(parseConfigText('a.yaml', text, new Problems())!));
+  expect(shown).toContain('SNMPPrivPassword');
+  expect(shown).not.toContain('swordfish');
+});

@@ -51,6 +51,11 @@ test.each([
   [{ json: { 'queue[0].depth': { min: 8 } } }, 'critical: queue[0].depth is 7, expected at least 8'],
   [{ json: { status: { max: 5 } } }, 'critical: status is "green", expected a number'],
   [{ json: { status: { not: 'green' } } }, 'critical: status is "green", expected another value'],
+  [{ json: { 'queue[0].depth': { below: 7 } } }, 'critical: queue[0].depth is 7, expected less than 7'],
+  [{ json: { status: { one_of: ['a', 1] } } }, 'critical: status is "green", expected "a" or 1'],
+  [{ json: { nope: { none_of: [1], min: 0 } } }, 'critical: nope is missing'],
+  [{ json: { none: { exists: true } } }, 'critical: none is null, expected a value'],
+  [{ json: { '$.length': 3 } }, 'critical: $.length is 4, expected 3'],
   [{ json: { constructor: 1 } }, 'critical: constructor is missing'],
   [{ latency: { warning: '30ms', critical: '1s' } }, 'warning: the response took 30 ms'],
   [{ latency: { critical: '20ms' } }, 'critical: the response took 30 ms'],
@@ -83,3 +88,18 @@ test('a body that is not JSON, and a response without a certificate, fail their 
 test('all failed assertions are listed', () => {
   expect(failures({ status: 201, body: 'x', latency: { warning: '1ms' } })).toHaveLength(3);
 });
+
+test('body_equals compares the whole body, without the white space at its ends', () => {
+  const withBody = (body: string) => failures({ body_equals: 'OK' }, { body: Buffer.from(body) });
+  expect(withBody(' OK\r\n')).toEqual([]);
+  expect(withBody('NOT OK')).toEqual(['critical: body is "NOT OK", expected "OK"']);
+});
+
+test.each([{ body_equals: 'OK' }, { body_pattern: '*K' }])(
+  '%j fails for a body whose end is not read',
+  (assert) => {
+    expect(failures(assert, { body: Buffer.from('OK'.padEnd(1_048_577)) })).toEqual([
+      expect.stringMatching(/^critical: .* longer than 1 MiB/),
+    ]);
+  },
+);

@@ -6,7 +6,12 @@ import { hostLookup } from '../../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../../checks/host/network/http.ts';
 import { type ProxyFor, proxyFromEnvironment } from '../../../../checks/host/network/http-proxy.ts';
 import { textOf } from '../../../../checks/output-buffer.ts';
-import { closedPort, closeServers, httpServer, httpsServer, trustTestCa } from '../servers.ts';
+import { httpCheck } from '../../../../checks/types/http.ts';
+import { hostClock } from '../../../../proto/host-clock.ts';
+import type { SpecOf } from '../../../../proto/schema/definitions.ts';
+import { define } from '../../fakes.ts';
+import { context } from '../../real-host.ts';
+import { closedPort, closeServers, dnsServer, httpServer, httpsServer, trustTestCa } from '../servers.ts';
 
 afterAll(closeServers);
 
@@ -126,4 +131,34 @@ test('a check of a Unix socket uses no proxy', async () => {
   await expect(
     client.request({ ...request, timeoutMs: 10_000, bodyBytesMax: 100, redirectsMax: 0 }),
   ).rejects.toThrow('dial unix /no/such.sock');
+});
+
+/** With a proxy in the environment that refuses connections. */
+async function runCheck(keys: object) {
+  const unreachable = new URL(`http://127.0.0.1:${await closedPort()}`);
+  const client = hostHttp(hostLookup(), () => unreachable);
+  const { spec } = define({ interval: '10s', ...keys });
+  return httpCheck(client, hostClock()).run(spec as SpecOf<'http'>, context());
+}
+
+test('the proxy of a check replaces that of the environment', async () => {
+  const { port } = await startProxy(0);
+  const http = `http://127.0.0.1:${await httpServer((_request, response) => response.end('direct'))}/`;
+  const assert = { body_equals: 'from the proxy' };
+  expect(await runCheck({ http, assert, proxy: `http://127.0.0.1:${port}` })).toMatchObject({
+    status: 'passing',
+  });
+  expect((await runCheck({ http, proxy: 'none' })).output).toMatch(/Output: direct$/);
+  expect((await runCheck({ http })).output).toContain('proxyconnect');
+});
+
+test('dns_server resolves the names of a check, also those of redirects', async () => {
+  const port = await httpServer(({ headers: { host } }, response) =>
+    response.writeHead(host!.startsWith('a.') ? 302 : 200, { Location: `http://b.test:${port}/` }).end(host),
+  );
+  const names = await dnsServer((question) => (/^[ab]\.test A$/.test(question) ? ['127.0.0.1'] : 'NXDOMAIN'));
+  const run = (host: string) =>
+    runCheck({ http: `http://${host}:${port}/`, proxy: 'none', dns_server: `127.0.0.1:${names}` });
+  expect((await run('a.test')).output).toContain(`Output: b.test:${port}`);
+  expect((await run('c.test')).output).toContain(`lookup c.test on 127.0.0.1:${names}: no such host`);
 });

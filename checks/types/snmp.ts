@@ -1,0 +1,119 @@
+/** Reads one value of a device with SNMP, and compares it to the expected values and the limits. */
+import { type Dialer, NetworkError } from '../../proto/check-host.ts';
+import type { Clock } from '../../proto/host.ts';
+import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { formatAddress } from '../../proto/text/address.ts';
+import { truncateOutput } from '../output-buffer.ts';
+import { type Reading, read } from '../snmp/read.ts';
+import { openSession } from '../snmp/session.ts';
+import type { ResultStatus } from '../status-machine.ts';
+import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
+import { networkFailure } from './network-failure.ts';
+import { metric } from './thresholds.ts';
+
+type Spec = SpecOf<'snmp'>;
+
+/** The last reading of a counter. */
+interface Sample {
+  readonly reading: Reading;
+  readonly atMs: number;
+  readonly status: ResultStatus;
+}
+
+export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckType<Spec> {
+  const samples = new WeakMap<Spec, Sample>();
+  return {
+    async run(spec, { timeoutMs, signal, outputBytesMax }) {
+      const { target, credentials } = spec;
+      let wasAsked = false;
+      let result: CheckResult;
+      try {
+        const reading = await dialer.exchangeDatagrams({ target, timeoutMs, signal }, (socket) => {
+          wasAsked = true;
+          // If the device has answered with an error, its other addresses are not needed.
+          return read(openSession(socket, credentials, timeoutMs), spec).catch((error) => {
+            if (error instanceof NetworkError && error.code !== 'ETIMEDOUT') return error;
+            throw error;
+          });
+        });
+        if (reading instanceof NetworkError) throw reading;
+        const atMs = clock.nowMs();
+        result = resultOf(spec, reading, atMs, samples.get(spec));
+        if (spec.isRate) samples.set(spec, { reading, atMs, status: result.status });
+      } catch (error) {
+        const isSilent = wasAsked && error instanceof NetworkError && error.code === 'ETIMEDOUT';
+        result = networkFailure(error, (message) => (isSilent ? noResponse(spec) : message));
+      }
+      const output = truncateOutput(`SNMP ${formatAddress(target)}: ${result.output}`, outputBytesMax);
+      return { ...result, output };
+    },
+  };
+}
+
+/** Devices ignore requests that they cannot read or must not answer. */
+function noResponse({ credentials }: Spec): string {
+  const causes = ['the device is down', 'it does not answer this host'];
+  if ('community' in credentials) causes.push('snmp_community is wrong');
+  else if (credentials.privPassword !== '') causes.push('snmp_priv_password or snmp_priv_protocol is wrong');
+  return `no response: ${causes.join(', or ')}`;
+}
+
+function resultOf(spec: Spec, reading: Reading, atMs: number, last: Sample | undefined): CheckResult {
+  const { expect, limits, isRate, row } = spec;
+  const { oid, value, total } = reading;
+  const subject = row === null ? oid : `${oid} (${row.name})`;
+  const is = `${subject} is ${value.number === null ? `"${value.text}"` : value.text}`;
+  const isExpected = (each: string | number) => each === value.text || each === value.number;
+  if (expect.length > 0 && !expect.some(isExpected))
+    return critical(`${is}, expected ${expect.join(' or ')}`);
+  if (value.number === null) {
+    const needsNumber = isRate || total !== null || (limits.warning ?? limits.critical) !== null;
+    return needsNumber ? critical(`${is}, expected a number`) : passing(is);
+  }
+  if (total !== null) {
+    // Printers report negative numbers for levels that they do not know.
+    if (total.number === null || total.number <= 0 || value.number < 0) {
+      return critical(`${is} of ${total.text}, which is not a percentage`);
+    }
+    const percent = (100 * value.number) / total.number;
+    return compare(spec, percent, '%', `${is} of ${total.text}: ${rounded(percent)} %`);
+  }
+  if (!isRate) return compare(spec, value.number, '', is);
+  const rate = last === undefined ? null : rateOf(last, reading, atMs);
+  if (rate !== null) return compare(spec, rate, '/s', `${subject} rises by ${rounded(rate)} per second`);
+  if (last === undefined) return passing(`${is}; the rate is known after the next run`);
+  return {
+    status: last.status,
+    output: `${is}; the counter began again, so the status stays until the next run`,
+  };
+}
+
+/** Null if the readings cannot be compared: the counter has wrapped, the device has restarted, or the row has moved. */
+function rateOf({ reading: before, atMs: beforeMs }: Sample, now: Reading, nowMs: number): number | null {
+  const hasRestarted = before.uptime !== null && now.uptime !== null && now.uptime < before.uptime;
+  if (hasRestarted || before.oid !== now.oid || before.value.number === null) return null;
+  const [from, to] = [before.value, now.value];
+  // A number cannot hold all digits of a Counter64.
+  const increase = /^\d+ \d+$/.test(`${from.text} ${to.text}`)
+    ? Number(BigInt(to.text) - BigInt(from.text))
+    : to.number! - from.number!;
+  return increase < 0 || nowMs <= beforeMs ? null : (1_000 * increase) / (nowMs - beforeMs);
+}
+
+function compare({ limits, worse }: Spec, value: number, unit: string, output: string): CheckResult {
+  const measured = metric('value', value, unit, limits);
+  // The ranges of Nagios: `10:` means that less than 10 is bad.
+  const range = (limit: string) => (worse === 'lower' && limit !== '' ? `${limit}:` : limit);
+  const metrics = [{ ...measured, warning: range(measured.warning), critical: range(measured.critical) }];
+  for (const status of ['critical', 'warning'] as const) {
+    const limit = limits[status];
+    if (limit === null || (worse === 'lower' ? value > limit : value < limit)) continue;
+    const side = worse === 'lower' ? 'less' : 'more';
+    return { status, output: `${output} (${status}: ${limit} or ${side})`, metrics };
+  }
+  return passing(output, { metrics });
+}
+
+function rounded(value: number): number {
+  return Math.abs(value) < 1 ? Number(value.toPrecision(2)) : Number(value.toFixed(1));
+}

@@ -1,0 +1,157 @@
+/** The check type `snmp`: reads one value of a device, with SNMP v2c or v3. */
+import { z } from 'zod';
+import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
+import { endpointField, limit, orderedLimits, type Refuse } from './fields.ts';
+
+/** `sysUpTime.0`, which every device has. */
+const defaultOid = '1.3.6.1.2.1.1.3.0';
+/** RFC 3414, section 11.2. */
+const passwordCharsMin = 8;
+
+const expected = z.union([z.string(), z.number()]);
+const authProtocol = z.enum(['md5', 'sha', 'sha224', 'sha256', 'sha384', 'sha512']);
+/** The OpenSSL of Node.js has no DES. */
+const privProtocol = z.enum(['aes', 'aes256', 'aes256c']);
+
+const keys = {
+  snmp: z.string().optional().describe('HOST[:PORT] of a device that has to answer; default port: 161.'),
+  snmp_community: z.string().optional().describe('Community, for SNMP v2c. A secret.'),
+  snmp_user: z.string().optional().describe('User, for SNMP v3.'),
+  snmp_auth_password: z.string().optional().describe('Password for authentication (v3). A secret.'),
+  snmp_auth_protocol: authProtocol.optional().describe('Default: sha, which is SHA-1.'),
+  snmp_priv_password: z.string().optional().describe('Password for encryption (v3). A secret.'),
+  snmp_priv_protocol: privProtocol
+    .optional()
+    .describe("Default: aes, with 128 bits. aes256 is the variant of Net-SNMP, aes256c is Cisco's."),
+  snmp_context: z.string().optional().describe('Name of the context (v3).'),
+  snmp_oid: z
+    .string()
+    .optional()
+    .describe(
+      `Numeric OID of the value, or with snmp_row of its column; default: ${defaultOid}, the uptime.`,
+    ),
+  snmp_row: z
+    .strictObject({
+      oid: z.string().describe('Column with the names, such as 1.3.6.1.2.1.31.1.1.1.1 (ifName).'),
+      name: z.string().describe('Name of the row, such as eth0.'),
+    })
+    .optional()
+    .describe('Finds the first row of a table with this name, in each run, because indexes can change.'),
+  snmp_expect: z
+    .union([expected, z.array(expected).min(1)], { error: 'must be a value or a list of values' })
+    .optional()
+    .describe('The value that is passing, or a list of them.'),
+  snmp_percent_of: z
+    .string()
+    .optional()
+    .describe('OID or column of a total. The value is then a percentage of it.'),
+  snmp_rate: z
+    .boolean()
+    .optional()
+    .describe('The value is the increase of a counter per second since the last run. The first run passes.'),
+  snmp_lower_is_worse: z
+    .boolean()
+    .optional()
+    .describe('The limits apply at and below their values, as for a battery.'),
+  warning: limit.optional(),
+  critical: limit.optional(),
+};
+
+type Raw = z.output<z.ZodObject<typeof keys>>;
+
+/** A password is '' if the user has none. */
+export type SnmpCredentials =
+  | { readonly community: string }
+  | {
+      readonly user: string;
+      readonly authProtocol: z.output<typeof authProtocol>;
+      readonly authPassword: string;
+      readonly privProtocol: z.output<typeof privProtocol>;
+      readonly privPassword: string;
+      readonly context: string;
+    };
+
+/** Keys that have no effect without another one. */
+const needs = {
+  snmp_auth_password: 'snmp_user',
+  snmp_context: 'snmp_user',
+  snmp_auth_protocol: 'snmp_auth_password',
+  snmp_priv_password: 'snmp_auth_password',
+  snmp_priv_protocol: 'snmp_priv_password',
+  snmp_row: 'snmp_oid',
+  snmp_percent_of: 'snmp_oid',
+} as const;
+
+export const snmp = checkTypeSchema({
+  type: 'snmp',
+  chosenBy: ['snmp'],
+  timetable: 'required',
+  timeoutMs: networkTimeoutMs,
+  keys,
+  spec(raw, refuse) {
+    for (const [key, other] of Object.entries(needs)) {
+      if (raw[key as keyof Raw] && !raw[other]) refuse(key, `needs ${other} as well`);
+    }
+    const [first, second] = (['snmp_expect', 'snmp_percent_of', 'snmp_rate'] as const).filter(
+      (key) => raw[key] !== undefined && raw[key] !== false,
+    );
+    if (second !== undefined) refuse(second, `cannot be combined with ${first}`);
+    const { snmp_row: row, snmp_percent_of: total } = raw;
+    const worse = raw.snmp_lower_is_worse ? 'lower' : 'higher';
+    const limits = { warning: limitOf('warning', raw, refuse), critical: limitOf('critical', raw, refuse) };
+    return {
+      target: endpointField('snmp', raw.snmp ?? '', refuse, 161),
+      credentials: credentialsOf(raw, refuse),
+      oid: oidOf('snmp_oid', raw.snmp_oid ?? defaultOid, refuse),
+      row: row === undefined ? null : { oid: oidOf(['snmp_row', 'oid'], row.oid, refuse), name: row.name },
+      totalOid: total === undefined ? null : oidOf('snmp_percent_of', total, refuse),
+      isRate: raw.snmp_rate ?? false,
+      expect: [raw.snmp_expect ?? []].flat(),
+      worse,
+      limits: orderedLimits(worse, raw, limits, refuse),
+    } as const;
+  },
+});
+
+function credentialsOf(raw: Raw, refuse: Refuse): SnmpCredentials {
+  if (!raw.snmp_user) {
+    if (!raw.snmp_community) refuse('snmp', 'needs snmp_community (v2c) or snmp_user (v3)');
+    return { community: raw.snmp_community ?? '' };
+  }
+  if (raw.snmp_community) refuse('snmp_community', 'is for v2c, and cannot be combined with snmp_user (v3)');
+  for (const key of ['snmp_auth_password', 'snmp_priv_password'] as const) {
+    // An empty variable must not switch off authentication or encryption.
+    if (raw[key] !== undefined && raw[key].length < passwordCharsMin) {
+      refuse(key, `must have at least ${passwordCharsMin} characters`);
+    }
+  }
+  return {
+    user: raw.snmp_user,
+    authProtocol: raw.snmp_auth_protocol ?? 'sha',
+    authPassword: raw.snmp_auth_password ?? '',
+    privProtocol: raw.snmp_priv_protocol ?? 'aes',
+    privPassword: raw.snmp_priv_password ?? '',
+    context: raw.snmp_context ?? '',
+  };
+}
+
+/** Without the leading dot that the tools of Net-SNMP print. */
+function oidOf(key: Parameters<Refuse>[0], text: string, refuse: Refuse): string {
+  const oid = text.replace(/^\./, '');
+  const isValid =
+    /^[012](?:\.(?:0|[1-9]\d{0,9})){3,127}$/.test(oid) &&
+    oid.split('.').every((part) => Number(part) < 2 ** 32);
+  if (!isValid) {
+    refuse(key, `"${text}" is not a numeric OID such as ${defaultOid}; "snmptranslate -On NAME" prints it`);
+  }
+  return oid;
+}
+
+function limitOf(key: 'warning' | 'critical', raw: Raw, refuse: Refuse): number | null {
+  const value = raw[key];
+  if (typeof value !== 'string') return value ?? null;
+  const percent = /^(\d+(?:\.\d+)?) ?%$/.exec(value)?.[1];
+  if (percent !== undefined && raw.snmp_percent_of !== undefined) return Number(percent);
+  refuse(key, 'must be a number, or a percentage with snmp_percent_of');
+  return null;
+}

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { decodeValue } from '../../../checks/snmp/values.ts';
+
+const hexOf = (text: string) => Buffer.from(text).toString('hex');
+
+test.each([
+  ['a Counter64 of one byte', 0x46, '07', '7', 7],
+  ['the largest Counter64', 0x46, '00ffffffffffffffff', '18446744073709551615', 2 ** 64],
+  ['a float in Opaque', 0x44, '9f78043dcccccd', '0.1', 0.1],
+  ['a double in Opaque', 0x44, '9f7908c004000000000000', '-2.5', -2.5],
+  ['a number in a string', 4, hexOf(' 0.25\n'), '0.25', 0.25],
+  ['a number with a unit', 4, hexOf('25 C'), '25 C', null],
+  ['an empty string', 4, '', '', null],
+  ['a string with a zero byte at its end', 4, hexOf('Büro\0'), 'Büro', null],
+  ['a hardware address', 4, '001b44113ab7', '00:1b:44:11:3a:b7', null],
+])('%s is decoded', (_, type, hex, text, number) => {
+  expect(decodeValue({ oid: '1.3', type, value: Buffer.from(hex, 'hex') })).toEqual({ text, number });
+});
