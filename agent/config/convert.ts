@@ -1,9 +1,11 @@
-/** Converts configuration files, also those written for Consul, to YAML with the same meaning. */
+/** Converts configuration files, also those written for Consul, to YAML with the same meaning; and those of Gatus to targets. */
 import { basename, extname } from 'node:path';
 import { stringify } from 'yaml';
 import { isDuration, nameOf, unwrap } from '../../proto/schema/definitions/decode.ts';
 import { checkInput, serviceInput } from '../../proto/schema/definitions.ts';
 import { durationFromNanoseconds, formatDuration } from '../../proto/text/duration.ts';
+import { convertGatus } from './gatus/convert.ts';
+import { readGatusFiles } from './gatus/files.ts';
 import { readTree } from './load.ts';
 import { type Problem, Problems } from './problems.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
@@ -18,15 +20,23 @@ export interface ConvertedFile {
 export interface Conversion {
   readonly files: readonly ConvertedFile[];
   readonly problems: readonly Problem[];
+  /** For files of Gatus: sentences about the whole conversion. */
+  readonly summary?: readonly string[];
 }
 
 /**
  * Converts a file or each file of a folder. YAML stays as it is. Reports only what prevents the conversion, such
- * as syntax errors; unknown keys are kept, and `rollcall validate` finds them.
+ * as syntax errors; unknown keys are kept, and `rollcall validate` finds them. A folder of Gatus becomes one file.
  */
 export async function convertFiles(path: string): Promise<Conversion> {
   const problems = new Problems();
   const inputs = await readConfigFiles([path], problems);
+  const gatus = await readGatusFiles(path, inputs, problems);
+  if (gatus !== null) {
+    const { text = '', summary = [] } = problems.failed ? {} : convertGatus(gatus, problems);
+    const name = inputs[0]?.isInFolder === false ? yamlName(inputs[0]) : 'targets.yaml';
+    return { files: [{ name, text }], problems: problems.sorted(gatus.map((file) => file.path)), summary };
+  }
   const files: ConvertedFile[] = [];
   for (const [index, input] of inputs.entries()) {
     const name = yamlName(input);

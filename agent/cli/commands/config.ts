@@ -39,12 +39,15 @@ export function command(io: Io): Command {
   );
   config.addCommand(
     new Command('convert')
-      .description('Convert configuration files, also those of Consul in HCL and JSON, to YAML.')
+      .description(
+        'Convert configuration files, also those of Consul in HCL and JSON, to YAML, and those of Gatus to targets.',
+      )
       .argument('<path>', 'configuration file, or directory of them')
       .option('-o, --output <directory>', 'write NAME.yaml for each file; default: print the only file')
       .action(async (path: string, { output }: { readonly output?: string }) => {
-        const { files, problems } = await convertFiles(path);
+        const { files, problems, summary = [] } = await convertFiles(path);
         await reportProblems(problems, io);
+        for (const sentence of summary) await io.printError(`${sentence}\n`);
         if (output !== undefined) await writeFiles(files, output);
         else if (files.length === 1) await io.print(files[0]!.text);
         else throw new Exit(exitUsage, `${path} has ${files.length} files: set --output DIRECTORY`);

@@ -1,0 +1,149 @@
+/** Converts the files of Gatus to one file for `rollcall apply`. What is not translated becomes a warning, and a comment in that file. */
+import { Document, isScalar, visit, type YAMLSeq } from 'yaml';
+import type { Problems } from '../problems.ts';
+import { type Place, placeOfKey, type SourceNode, toPlain, valueAt } from '../sources/source-tree.ts';
+import {
+  type DefaultAlerts,
+  type Translation,
+  translateEndpoint,
+  translateExternalEndpoint,
+} from './endpoint.ts';
+import type { GatusFile } from './files.ts';
+import { uniqueNames } from './names.ts';
+import { type Alert, alertSchema } from './schema.ts';
+
+const guide = 'docs/moving-from-gatus.md';
+
+/** Keys at the top of a file, with what replaces them. */
+const settings: Readonly<Record<string, string>> = {
+  alerting: `nobody is notified until the servers have receivers; see ${guide}`,
+  maintenance: 'add a silence with "rollcall silence add --cron"',
+  suites: 'no check runs several requests in a row; use a script',
+  tunneling: 'checks have no SSH tunnels; run an agent in that network',
+  connectivity: 'several agents check each target instead',
+  remote: 'convert the files of the other instances too',
+  security: 'see docs/security.md',
+  ...Object.fromEntries(['ui', 'announcements', 'web', 'storage'].map((key) => [key, `see ${guide}`])),
+};
+/** They only tune the process of Gatus. */
+const needless = ['metrics', 'debug', 'concurrency', 'disable-monitoring-lock', 'skip-invalid-config-update'];
+
+/** The lists of Gatus, with those that they become. */
+const lists = { endpoints: 'targets', 'external-endpoints': 'cron_jobs' } as const;
+
+interface Item extends Translation {
+  readonly list: (typeof lists)[keyof typeof lists];
+}
+
+export interface GatusConversion {
+  readonly text: string;
+  /** Sentences about the whole conversion. */
+  readonly summary: readonly string[];
+}
+
+export function convertGatus(files: readonly GatusFile[], problems: Problems): GatusConversion {
+  const defaultAlerts = defaultAlertsOf(files);
+  const items: Item[] = [];
+  const comments: string[] = [];
+  const warn = (at: Place, key: string, message: string) => {
+    problems.warning(at, [key], message);
+    comments.push(`${key}: ${message}`);
+  };
+  for (const [key, { keyAt, value }] of files.flatMap(({ tree }) => [...tree.entries])) {
+    if (key === 'endpoints' || key === 'external-endpoints') {
+      items.push(...translateList(key, value, defaultAlerts, problems));
+    } else if (Object.hasOwn(settings, key)) warn(keyAt, key, `not translated: ${settings[key]}`);
+    else if (!needless.includes(key))
+      warn(keyAt, key, 'Gatus 5 has no such key; only anchors in it are used');
+  }
+  const kept = items.filter(({ keys }) => keys !== null);
+  // Such a file would remove everything with `apply --prune`.
+  if (kept.length === 0 && !problems.failed) {
+    problems.error(
+      { file: files[0]!.path, line: 0, column: 0 },
+      [],
+      'there is no endpoint that can be translated',
+    );
+  }
+  const summary = summaryOf(items);
+  const leftOut = items.flatMap((item) =>
+    item.keys === null ? [`${titleOf(item)}: ${item.notes[0]!.text}`] : [],
+  );
+  return { text: toYaml(kept, ['Converted from Gatus.', ...summary, ...comments, ...leftOut]), summary };
+}
+
+function translateList(
+  key: keyof typeof lists,
+  list: SourceNode,
+  defaultAlerts: DefaultAlerts,
+  problems: Problems,
+): Item[] {
+  if (list.kind !== 'list') {
+    if (toPlain(list) !== null) problems.error(list.at, [key], 'must be a list');
+    return [];
+  }
+  return list.items.map((node, index) => {
+    const value = toPlain(node);
+    const item =
+      key === 'endpoints' ? translateEndpoint(value, defaultAlerts) : translateExternalEndpoint(value);
+    for (const { path, text } of item.notes) {
+      // With the name, since endpoints that share an anchor have the same line.
+      problems.warning(placeOfKey(node, path), [key, index, ...path], `${titleOf(item)}: ${text}`);
+    }
+    return { ...item, list: lists[key] };
+  });
+}
+
+function titleOf({ group, name }: Translation): string {
+  return [group, name].filter((part) => part !== '').join('/') || 'without a name';
+}
+
+function defaultAlertsOf(files: readonly GatusFile[]): DefaultAlerts {
+  const found = new Map<string, Alert>();
+  for (const { tree } of files) {
+    const alerting = valueAt(tree, ['alerting']);
+    for (const [provider, { value }] of alerting?.kind === 'map' ? alerting.entries : []) {
+      const given = valueAt(value, ['default-alert']);
+      const alert = given && alertSchema.safeParse(toPlain(given)).data;
+      if (alert) found.set(provider, alert);
+    }
+  }
+  return found;
+}
+
+function summaryOf(items: readonly Item[]): string[] {
+  const count = (outcome: Item['outcome']) => items.filter((item) => item.outcome === outcome).length;
+  const enabled = items.length - count('disabled');
+  const texts = items.map(({ keys }) => JSON.stringify(keys));
+  const variables = new Set(texts.flatMap((text) => text.match(/(?<=\$\{env:)\w+/g) ?? []));
+  const silent = texts.filter((text) => text.includes('"alerts":"none"')).length;
+  return [
+    `Endpoints: ${count('complete')} of ${enabled} translated completely, ${count('partial')} in part, ${count('left out')} left out.`,
+    silent > 0 &&
+      `Endpoints without alerts: ${silent}. Their failures are notified too, unless routes exclude meta.alerts "none".`,
+    variables.size > 0 &&
+      `The checking agents need "applied_checks: {allow: [env]}" and these variables: ${[...variables].sort().join(', ')}.`,
+    texts.some((text) => text.includes('"tls_key_file":')) &&
+      'The checking agents need "applied_checks: {allow: [key_files]}" and the files of client.tls.',
+  ].filter((sentence) => sentence !== false);
+}
+
+function toYaml(items: readonly Item[], header: readonly string[]): string {
+  const comment = (lines: readonly string[]) =>
+    lines.map((line) => ` ${line.replace(/\p{Cc}/gu, ' ')}`).join('\n');
+  const document = new Document({});
+  const names = uniqueNames(items);
+  for (const [index, { list, keys, notes }] of items.entries()) {
+    const node = document.createNode({ name: names[index], ...keys }, { aliasDuplicateObjects: false });
+    if (notes.length > 0) node.commentBefore = comment(notes.map(({ text }) => text));
+    if (!document.has(list)) document.set(list, document.createNode([]));
+    (document.get(list) as YAMLSeq).add(node);
+  }
+  visit(document, {
+    Seq(_, node) {
+      node.flow = node.items.every(isScalar);
+    },
+  });
+  document.commentBefore = comment(header);
+  return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+}

@@ -1,0 +1,35 @@
+/** Names of targets for the endpoints of Gatus, whose names are free text and unique only within a group. */
+
+/** Leaves room for a number within the 128 characters of a node name. */
+const charsMax = 120;
+
+interface Named {
+  readonly name: string;
+  readonly group: string;
+}
+
+/** In the order of the endpoints. Equal names get their group in front, and then a number at the end. */
+export function uniqueNames(endpoints: readonly Named[]): string[] {
+  const counts = new Map<string, number>();
+  for (const { name } of endpoints) counts.set(slugOf(name), (counts.get(slugOf(name)) ?? 0) + 1);
+  const taken = new Set<string>();
+  const nextNumbers = new Map<string, number>();
+  return endpoints.map(({ name, group }) => {
+    const base = counts.get(slugOf(name)) === 1 ? slugOf(name) : slugOf(`${group} ${name}`);
+    let unique = base;
+    while (taken.has(unique)) {
+      const number = nextNumbers.get(base) ?? 2;
+      nextNumbers.set(base, number + 1);
+      unique = `${base}-${number}`;
+    }
+    taken.add(unique);
+    return unique;
+  });
+}
+
+/** `Café (EU)` becomes `cafe-eu`. */
+function slugOf(text: string): string {
+  const plain = text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
+  const words = plain.match(/[a-z0-9]+(?:[._][a-z0-9]+)*/g) ?? ['endpoint'];
+  return words.join('-').slice(0, charsMax);
+}

@@ -1,0 +1,153 @@
+/** Translates what an endpoint of Gatus asks, and how, to the type and the keys of a check. */
+import { isIP } from 'node:net';
+import { isHost, parseAddress } from '../../../proto/text/address.ts';
+import { parseDuration } from '../../../proto/text/duration.ts';
+import type { Path } from '../sources/source-tree.ts';
+import { Untranslatable } from './condition.ts';
+import type { Endpoint } from './schema.ts';
+
+export type Keys = Record<string, unknown>;
+
+export interface Request {
+  readonly type: 'http' | 'tcp' | 'udp' | 'icmp' | 'tls' | 'grpc' | 'dns';
+  /** Null if it has a variable or is not valid. */
+  readonly host: string | null;
+  /** NaN if it is a variable. */
+  readonly timeoutMs: number;
+  readonly keys: Keys;
+}
+
+/** Reports a key of the endpoint that is not translated. */
+export type Skip = (path: Path, reason: string) => void;
+
+/** The same in both programs. */
+const timeoutMsDefault = 10_000;
+
+/** Throws `Untranslatable`. */
+export function requestOf(endpoint: Endpoint, skip: Skip): Request {
+  const { client = {} } = endpoint;
+  for (const key of ['oauth2', 'identity-aware-proxy', 'tunnel'] as const) {
+    if (client[key] !== undefined) throw new Untranslatable(`checks have nothing like client.${key}`);
+  }
+  const { type, address, keys } = targetOf(endpoint, skip);
+  // Gatus ignores it for the other types, except HTTP.
+  if (client['dns-resolver'] && (type === 'grpc' || keys.starttls)) {
+    skip(['client', 'dns-resolver'], 'the check uses the name servers of the checking host');
+  }
+  if (type === 'icmp' && (client.network ?? 'ip') !== 'ip') {
+    skip(['client', 'network'], 'ping chooses between IPv4 and IPv6; write an address instead of the name');
+  }
+  if (endpoint.body && ['tcp', 'udp', 'tls'].includes(type)) {
+    skip(['body'], 'the check sends no text and requires no answer');
+  }
+  // Gatus ignores a shorter one.
+  const parsed = parseDuration(client.timeout ?? '0');
+  const timeout = parsed.ok && parsed.ms < 1 ? undefined : client.timeout;
+  const timeoutMs = timeout === undefined ? timeoutMsDefault : parsed.ok ? parsed.ms : timeoutMsDefault;
+  if (!parsed.ok && type !== 'http' && type !== 'icmp' && /RESPONSE_TIME/.test(String(endpoint.conditions))) {
+    skip(
+      ['client', 'timeout'],
+      'it is not a fixed duration, and the limit of [RESPONSE_TIME] may replace it',
+    );
+  }
+  return { type, host: hostOf(address), timeoutMs, keys: { ...keys, timeout } };
+}
+
+function targetOf(endpoint: Endpoint, skip: Skip): Pick<Request, 'type' | 'keys'> & { address: string } {
+  const { url = '', dns, conditions = [] } = endpoint;
+  if (url === '') throw new Untranslatable('it has no url');
+  if (dns !== undefined) {
+    const recordType = dns['query-type'];
+    const name = dns['query-name'] ?? '';
+    if (recordType === 'PTR' && isIP(name) === 6) throw new Untranslatable('write query-name with ip6.arpa');
+    const isReverse = recordType === 'PTR' && isIP(name) === 4;
+    const asked = isReverse ? `${name.split('.').reverse().join('.')}.in-addr.arpa` : name;
+    return { type: 'dns', address: url, keys: { dns: asked, dns_type: recordType, dns_server: url } };
+  }
+  const [, scheme, address = ''] = /^([a-z]+):\/\/(.*)$/s.exec(url) ?? [];
+  // If the URL is a variable, a condition on the status shows what it is.
+  const isHttp = url.startsWith('${') && conditions.some((text) => /\[STATUS\]/.test(text));
+  switch (isHttp ? 'http' : scheme) {
+    case 'http':
+    case 'https':
+      return {
+        type: 'http',
+        address: address.replace(/^[^/?#]*@|[/?#].*/gs, ''),
+        keys: httpKeys(endpoint, skip),
+      };
+    case 'tcp':
+    case 'udp':
+    case 'icmp':
+      return { type: scheme as Request['type'], address, keys: { [scheme!]: address } };
+    case 'tls':
+    case 'starttls': {
+      const starttls = scheme === 'starttls' ? 'smtp' : undefined;
+      const keys = { tls: address, starttls, tls_skip_verify: endpoint.client?.insecure || undefined };
+      return { type: 'tls', address, keys };
+    }
+    case 'grpc':
+      return { type: 'grpc', address, keys: { grpc: address } };
+    case 'grpcs':
+      return {
+        type: 'grpc',
+        address,
+        keys: { grpc: address, grpc_use_tls: true, ...tlsKeys(endpoint, skip) },
+      };
+    case 'ssh':
+      if (Object.values(endpoint.ssh ?? {}).some(Boolean))
+        throw new Untranslatable('no check logs in with SSH');
+      skip(['url'], 'the check only connects, and does not wait for the greeting of SSH');
+      return { type: 'tcp', address, keys: { tcp: /:\d+$/.test(address) ? address : `${address}:22` } };
+    case undefined:
+      throw new Untranslatable('its url does not begin with a scheme such as https://');
+    default:
+      throw new Untranslatable(`there is no check for ${scheme}://`);
+  }
+}
+
+function httpKeys(endpoint: Endpoint, skip: Skip): Keys {
+  const { url = '', name = '', group = '', graphql, client = {}, conditions = [] } = endpoint;
+  const body = (endpoint.body ?? '')
+    .replaceAll('[ENDPOINT_NAME]', () => name)
+    .replaceAll('[ENDPOINT_GROUP]', () => group)
+    .replaceAll('[ENDPOINT_URL]', () => url);
+  if (/\[RANDOM_STRING_\d+\]/.test(body)) throw new Untranslatable('a body cannot have random text');
+  if (client['store-cookies']) skip(['client', 'store-cookies'], 'the check keeps no cookies');
+  const header = new Map(Object.entries(endpoint.headers ?? {}));
+  const addDefault = (key: string, value: string) => {
+    if (![...header.keys()].some((given) => given.toLowerCase() === key.toLowerCase()))
+      header.set(key, value);
+  };
+  if (graphql) addDefault('Content-Type', 'application/json');
+  // A check prefers text/plain, as in Consul. Gatus does not, and may get another body.
+  if (conditions.some((text) => /\[BODY\]/i.test(text))) addDefault('Accept', '*/*');
+  return {
+    http: url,
+    method: endpoint.method === 'GET' ? undefined : endpoint.method,
+    header: header.size === 0 ? undefined : Object.fromEntries(header),
+    body: graphql ? JSON.stringify({ query: body }) : body || undefined,
+    disable_redirects: client['ignore-redirect'] || undefined,
+    dns_server: client['dns-resolver']?.replace(/^(?:tcp|udp):\/\//, '') || undefined,
+    proxy: client['proxy-url'] || undefined,
+    ...tlsKeys(endpoint, skip),
+  };
+}
+
+function tlsKeys({ client: { insecure, tls = {} } = {} }: Endpoint, skip: Skip): Keys {
+  if ((tls.renegotiation ?? 'never') !== 'never')
+    skip(['client', 'tls', 'renegotiation'], 'checks have no such key');
+  return {
+    tls_skip_verify: insecure || undefined,
+    tls_cert_file: tls['certificate-file'],
+    tls_key_file: tls['private-key-file'],
+  };
+}
+
+function hostOf(address: string): string | null {
+  try {
+    const { host } = parseAddress(address, 1);
+    return isHost(host) ? host : null;
+  } catch {
+    return null;
+  }
+}

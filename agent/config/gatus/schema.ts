@@ -1,0 +1,77 @@
+/** The keys of Gatus 5 that the conversion reads. */
+import { z } from 'zod';
+
+/** Gatus takes any scalar where it needs a string, and also the booleans of YAML 1.1. */
+const text = z.union([z.string(), z.number(), z.boolean()], 'must be a string').transform(String);
+const flag = z.union(
+  [z.boolean(), z.stringbool({ truthy: ['yes', 'on', 'y'], falsy: ['no', 'off', 'n'] })],
+  'must be true or false',
+);
+/** What a variable switches on or off is taken to be on. */
+const enabled = z.union(
+  [
+    flag,
+    z
+      .string()
+      .includes('${')
+      .transform(() => true),
+  ],
+  'must be true or false',
+);
+const count = z.int('must be a whole number');
+const texts = z.record(z.string(), text, 'must be a map');
+/** Has no translation; its presence is reported. */
+const present = z.unknown();
+const map = <Shape extends z.ZodRawShape>(shape: Shape) => z.object(shape, 'must be a map').partial();
+
+export const alertSchema = map({
+  type: text,
+  enabled,
+  description: text,
+  'failure-threshold': count,
+  'success-threshold': count,
+});
+
+export const clientSchema = map({
+  timeout: text,
+  insecure: flag,
+  'ignore-redirect': flag,
+  'proxy-url': text,
+  tls: map({ 'certificate-file': text, 'private-key-file': text, renegotiation: text }),
+  network: text,
+  'store-cookies': flag,
+  'dns-resolver': text,
+  oauth2: present,
+  'identity-aware-proxy': present,
+  tunnel: present,
+});
+
+const common = {
+  enabled,
+  name: text,
+  group: text,
+  alerts: z.array(alertSchema, 'must be a list'),
+  'maintenance-windows': z.array(present, 'must be a list'),
+};
+
+export const endpointSchema = map({
+  ...common,
+  url: text,
+  method: text,
+  body: text,
+  graphql: flag,
+  headers: texts,
+  'extra-labels': texts,
+  interval: text,
+  conditions: z.array(text, 'must be a list'),
+  dns: map({ 'query-name': text, 'query-type': text }),
+  ssh: present,
+  client: clientSchema,
+  ui: present,
+});
+
+export const externalEndpointSchema = map({ ...common, token: present, heartbeat: map({ interval: text }) });
+
+export type Alert = z.output<typeof alertSchema>;
+export type Endpoint = z.output<typeof endpointSchema>;
+export type ExternalEndpoint = z.output<typeof externalEndpointSchema>;

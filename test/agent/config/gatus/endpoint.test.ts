@@ -1,0 +1,181 @@
+import { expect, test } from 'vitest';
+import { translateEndpoint } from '../../../../agent/config/gatus/endpoint.ts';
+import { assertResponse } from '../../../../checks/types/http-assertion.ts';
+import type { SpecOf } from '../../../../proto/schema/definitions.ts';
+import { define } from '../../../checks/fakes.ts';
+
+const url = 'https://shop.test/health';
+
+function translate(endpoint: object) {
+  const given = { name: 'a', url, conditions: ['[CONNECTED] == true'], ...endpoint };
+  const { outcome, keys, notes } = translateEndpoint(given, new Map([['slack', { 'failure-threshold': 5 }]]));
+  return { outcome, checks: (keys?.checks ?? []) as object[], notes: notes.map(({ text }) => text) };
+}
+
+/** A number is a status, a string a body. */
+type Response = number | string;
+
+function passes(conditions: string[], given: Response): boolean {
+  const { outcome, checks } = translate({ conditions });
+  expect(outcome).toBe('complete');
+  const [status, body] = typeof given === 'number' ? [given, ''] : [200, given];
+  const response = { status, statusText: '', headers: {}, body: Buffer.from(body), certificate: null };
+  const { assertion } = define(checks[0]!).spec as SpecOf<'http'>;
+  return assertResponse(assertion, { response, latencyMs: 0, wallMs: 0 }).length === 0;
+}
+
+test.each<[conditions: string, healthy: Response[], unhealthy: Response[]]>([
+  ['[CONNECTED] == true', [200, 404, 503], []],
+  ['[STATUS] == 200', [200], [204]],
+  ['[status] == any(200, 429)', [200, 429], [201]],
+  ['[STATUS] != any(500,503)', [404, 501], [500, 503]],
+  ['[STATUS] == pat(2*)', [200, 299], [302]],
+  ['[STATUS] >= 200; 400 > [STATUS]', [200, 399], [199, 400]],
+  ['[STATUS] > 200; [STATUS] <= 204', [201, 204], [200, 205]],
+  ['[BODY] == OK', ['OK', ' OK\n'], ['NOT OK', 'ok', '']],
+  ['[BODY] == any(a, b)', ['a', 'b'], ['ab']],
+  ['[BODY] != down', ['up', 'not down'], ['down\n']],
+  ['[BODY] == pat(*ready*)', ['is ready.'], ['Ready']],
+  ['[BODY] == pat(*id=\\"app\\"*)', ['<p id="app">'], ['<p id=app>']],
+  ['[BODY] == pat(a*c*e)', ['abcde', 'ace\n'], ['xace', 'acex', 'ae']],
+  ['[BODY] != pat(*error*)', ['fine'], ['an error']],
+  ['len([BODY]) > 0', ['a', '[1]'], ['', '[]']],
+  ['has([BODY]) == true', ['[]'], ['\n']],
+  ['[BODY].status == UP', ['{"status":"UP"}'], ['{"status":"DOWN"}', '{}', 'UP']],
+  ['[BODY].a[1].b c == 1', ['{"a":[0,{"b c":1}]}', '{"a":[0,{"b c":"1"}]}'], ['{"a":[{"b c":1}]}']],
+  ['[BODY][0].ok == true', ['[{"ok":true}]', '[{"ok":"true"}]'], ['[{"ok":1}]']],
+  ['[BODY].a != 0; [BODY].a != x', ['{"a":1}', '{}'], ['{"a":0}', '{"a":"0"}', '{"a":"x"}']],
+  ['[BODY].v == pat(1.*)', ['{"v":"1.2.3"}', '{"v":1.5}'], ['{"v":"2.1.0"}', '{}']],
+  ['has([BODY].id) == true', ['{"id":0}'], ['{}', '{"id":null}']],
+  ['has([BODY].errors) == false', ['{}', '{"errors":null}'], ['{"errors":[]}']],
+  ['len([BODY].a) > 1', ['{"a":[1,2]}', '{"a":"xy"}'], ['{"a":[1]}', '{"a":"x"}', '{}']],
+  ['len([BODY].a) == 2', ['{"a":[1,2]}'], ['{"a":[1,2,3]}']],
+  ['[BODY].n > 5; [BODY].n <= 9', ['{"n":6}', '{"n":9.5}', '{"n":"7"}'], ['{"n":5.5}', '{"n":10}']],
+  ['[BODY].n >= 5; [BODY].n < 9', ['{"n":5}', '{"n":8.9}'], ['{"n":4.9}', '{"n":9}']],
+])('%s accepts the same responses as in Gatus', (text, healthy, unhealthy) => {
+  expect([...healthy, ...unhealthy].filter((response) => passes(text.split('; '), response))).toEqual(
+    healthy,
+  );
+});
+
+test.each<[object, object]>([
+  [{}, { http: url, interval: '60s', failures_before_critical: 3, success_before_passing: 2 }],
+  [{ alerts: [{ type: 'slack' }, { type: 'email', enabled: 'no' }] }, { failures_before_critical: 5 }],
+  [
+    { alerts: [{ type: 'slack', 'failure-threshold': 2 }, { type: 'email' }] },
+    { failures_before_critical: 2 },
+  ],
+  [{ alerts: [{ type: 'slack', enabled: '$SLACK' }] }, { failures_before_critical: 5 }],
+  [
+    { conditions: ['[RESPONSE_TIME] <= 1s', '[CERTIFICATE_EXPIRATION] > 36h'] },
+    { assert: { latency: { critical: '1001ms' }, certificate_days: { critical: 1.5 } } },
+  ],
+  [
+    { method: 'POST', graphql: true, body: '{ a(n: "[ENDPOINT_NAME]") }' },
+    { method: 'POST', header: { 'Content-Type': 'application/json' }, body: '{"query":"{ a(n: \\"a\\") }"}' },
+  ],
+  [
+    { client: { insecure: true, 'ignore-redirect': true, timeout: '3s', 'proxy-url': 'http://proxy:3128' } },
+    { tls_skip_verify: true, disable_redirects: true, timeout: '3s', proxy: 'http://proxy:3128' },
+  ],
+  [{ client: { 'dns-resolver': 'tcp://192.0.2.1:53' } }, { dns_server: '192.0.2.1:53' }],
+  [
+    { url: 'tcp://$DB:5432', interval: '$EVERY' },
+    { tcp: `\${env:DB}:5432`, interval: `\${env:EVERY}` },
+  ],
+  [{ headers: { 'X-Price': '$$5' } }, { header: { 'X-Price': '$5' } }],
+  [
+    { url: 'tcp://db:5432', conditions: ['[RESPONSE_TIME] < 200'] },
+    { tcp: 'db:5432', timeout: '200ms' },
+  ],
+  [{ url: 'tcp://db:1', client: { timeout: '1s' }, conditions: ['[RESPONSE_TIME] < 2s'] }, { timeout: '1s' }],
+  [
+    { url: 'icmp://router', conditions: ['[RESPONSE_TIME] < 50'] },
+    { icmp: 'router', critical: '50ms' },
+  ],
+  [{ url: 'tls://ldap:636' }, { tls: 'ldap:636', warning: 0, critical: 0 }],
+  [
+    { url: 'starttls://mail:587', conditions: ['[CERTIFICATE_EXPIRATION] > 48h'] },
+    { tls: 'mail:587', starttls: 'smtp', warning: 2, critical: 2 },
+  ],
+  [
+    { url: 'grpcs://api:443', conditions: ['[BODY].status == SERVING'] },
+    { grpc: 'api:443', grpc_use_tls: true },
+  ],
+  [
+    {
+      url: '192.0.2.1',
+      dns: { 'query-name': '192.0.2.7', 'query-type': 'PTR' },
+      conditions: ['[BODY] == a.test.'],
+    },
+    { dns: '7.2.0.192.in-addr.arpa', dns_server: '192.0.2.1', dns_expect: ['a.test.'] },
+  ],
+])('%j is translated completely', (endpoint, check) => {
+  expect(translate(endpoint)).toMatchObject({ outcome: 'complete', checks: [check], notes: [] });
+});
+
+test('[IP] becomes a second check', () => {
+  expect(translate({ conditions: ['[IP] == 192.0.2.7'] }).checks).toMatchObject([
+    { id: 'http' },
+    { id: 'address', dns: 'shop.test', dns_type: 'A', dns_expect: ['192.0.2.7'] },
+  ]);
+});
+
+test.each([
+  ['[STATUS] >= 200 && [STATUS] < 400', '200-399'],
+  ['[STATUS] == 200 || [STATUS] == 401', [200, 401]],
+])('%s, which Gatus does not understand, is translated with a note', (condition, status) => {
+  expect(translate({ conditions: [condition] })).toMatchObject({
+    checks: [{ assert: { status } }],
+    notes: [expect.stringContaining('Gatus has no && and ||')],
+  });
+});
+
+test.each<[string, object?]>([
+  ['[DOMAIN_EXPIRATION] > 720h'],
+  ['[CERTIFICATE_EXPIRATION] > 10d'],
+  ['[RESPONSE_TIME] > 5'],
+  ['[BODY] == pat(a?c)'],
+  ['[BODY] != pat(*a*b*)'],
+  ['[BODY].a == [BODY].b'],
+  ['[BODY].a != null'],
+  ['[BODY].a != []'],
+  ['[BODY].a < 0.5'],
+  ['[BODY].a == 1 || [BODY].b == 1'],
+  ['len([BODY]) > 100'],
+  ['[BODY]==OK'],
+  ['[STATUS] == 200', { url: 'tcp://db:1' }],
+  ['[BODY] == +PONG', { url: 'tcp://db:1' }],
+  ['[BODY] == mx.test.', { url: '192.0.2.1', dns: { 'query-name': 'a.test', 'query-type': 'MX' } }],
+])('%s is listed as not translated', (condition, endpoint = {}) => {
+  expect(translate({ conditions: ['[CONNECTED] == true', condition], ...endpoint })).toMatchObject({
+    outcome: 'partial',
+    notes: [expect.stringContaining(`not translated: "${condition}"`)],
+  });
+});
+
+test.each([{ url: 'ssh://host' }, { url: 'udp://host:1', body: 'ping' }, { 'maintenance-windows': [{}] }])(
+  '%j is translated in part',
+  (endpoint) => expect(translate(endpoint).outcome).toBe('partial'),
+);
+
+test.each<[object, string]>([
+  [{ conditions: ['[CONNECTED] == false'] }, 'cannot require a failure'],
+  [{ conditions: ['[STATUS] == 200', '[STATUS] == 204'] }, 'no status'],
+  [{ conditions: ['[STATUS] == $CODE'] }, 'variable'],
+  [{ conditions: ['[DOMAIN_EXPIRATION] > 720h'] }, 'registration of a domain'],
+  [{ conditions: [] }, 'no conditions'],
+  [{ conditions: 'a' }, 'conditions must be a list'],
+  [
+    { url: 'a', dns: { 'query-name': 'a', 'query-type': 'A' }, conditions: ['[DNS_RCODE] == NXDOMAIN'] },
+    'failure',
+  ],
+  [{ url: 'wss://chat.test' }, 'no check for wss://'],
+  [{ url: 'tcp://db' }, 'tcp needs a port'],
+  [{ client: { oauth2: {} } }, 'client.oauth2'],
+  [{ client: { 'proxy-url': 'socks5://proxy:1080' } }, 'SOCKS'],
+  [{ body: `$\${env:HOME}` }, 'a $ in it'],
+  [{ enabled: false }, 'not enabled'],
+])('%j is left out', (endpoint, reason) => {
+  expect(translate(endpoint)).toMatchObject({ checks: [], notes: [expect.stringContaining(reason)] });
+});
