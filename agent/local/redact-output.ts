@@ -55,7 +55,8 @@ class Redactors {
 function credentialsOf(spec: CheckSpec): string[] {
   return [
     ...(spec.applied?.secrets ?? []),
-    ...('url' in spec ? credentialsIn([['url', spec.url], ...spec.headers]) : []),
+    ...('url' in spec ? credentialsIn([['url', spec.url], ['proxy', spec.proxy], ...spec.headers]) : []),
+    ...('credentials' in spec ? credentialsIn(Object.entries(spec.credentials)) : []),
     ...('env' in spec ? credentialsIn(Object.entries(spec.env)) : []),
     ...('args' in spec ? credentialsInArgs(spec.args) : []),
   ];

@@ -1,5 +1,8 @@
 /** `rollcall apply PATH…`: stores fleet checks, targets and cron jobs on the servers. */
+
 import { Command } from 'commander';
+import { redactor } from '../../../proto/text/redact.ts';
+import { credentialsIn } from '../../../proto/text/secrets.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
 import { formatProblem } from '../../config/problems.ts';
@@ -54,7 +57,18 @@ const kindNames = { fleet_checks: 'fleet check', targets: 'target', cron_jobs: '
 
 function linesOf({ Action, Kind, Name, Before, After, Hosts }: Change): string[] {
   const title = `${signs[Action]} ${kindNames[Kind]} ${Name}${Hosts === null ? '' : `, on ${hostsText(Hosts)}`}`;
-  return [title, ...(Action === 'change' ? differences(Before, After, '') : [])];
+  if (Action !== 'change') return [title];
+  // The output of this command often ends up in the log of a pipeline.
+  const redact = redactor(credentialsIn(namedValues([Before, After], '')));
+  return [title, ...differences(Before, After, '').map((line) => redact(line))];
+}
+
+/** Each single value with the nearest key above it. */
+function namedValues(value: unknown, key: string): Array<[string, unknown]> {
+  if (Array.isArray(value)) return value.flatMap((item) => namedValues(item, key));
+  return isRecord(value)
+    ? Object.entries(value).flatMap(([name, item]) => namedValues(item, name))
+    : [[key, value]];
 }
 
 function hostsText({ Count, Names }: NonNullable<Change['Hosts']>): string {

@@ -1,6 +1,6 @@
 /** Opens the connection for an HTTP request, directly or through a proxy. */
 
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
@@ -35,6 +35,9 @@ export async function connectToUrl(
   { proxy, tls = defaultTls, protocols, lookup, signal }: ConnectOptions,
 ): Promise<Socket> {
   const target = endpointOf(url);
+  // Only the proxy may be able to resolve a name. But an applied check must not use it for an address that `lookup` refuses.
+  if (proxy !== null && (isIP(target.host) !== 0 || target.host === 'localhost'))
+    await lookup(target.host, signal, target.port);
   const socket =
     proxy === null ? await connectTcp(target, lookup, signal) : await connectToProxy(proxy, lookup, signal);
   if (url.protocol !== 'https:') return socket;
