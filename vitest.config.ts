@@ -53,6 +53,7 @@ const longSuites = [
   'sim/servers/raft-small-batches',
   'sim/system/absences',
   'sim/system/blocked-port',
+  'sim/system/targets',
   'torture/torture',
 ].map((name) => `test/${name}.test.ts`);
 const leftOut = isLongRun ? [] : [...longRounds, ...longSuites];

@@ -2,6 +2,7 @@
  * Keeps the fleet checks and targets of this agent as the servers have them. A stream from its server says when they may have changed,
  * and the leader then sends them. They are stored, so that they also run without servers and after a restart.
  */
+import type { RunReport } from '../../checks/reports.ts';
 import type { OutputLimits } from '../../checks/scheduled-check.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
 import { isExpected } from '../../proto/errors.ts';
@@ -38,6 +39,8 @@ export interface AppliedWorkPorts {
   readonly stored: StoredValue<StoredWork>;
   /** Not called before `start`. */
   rpc(): Rpc;
+  /** For the runs of the checks of targets. */
+  onRun(report: RunReport): void;
   outputLimits(): OutputLimits;
   setFleetChecks(checks: readonly CheckDefinition[]): void;
 }
@@ -63,7 +66,7 @@ export class AppliedWork {
   #mustAdmit = false;
 
   private constructor(ports: AppliedWorkPorts, admitted: Admitted) {
-    const { identity, clock, random, checkTypes, rpc } = ports;
+    const { identity, clock, random, checkTypes, rpc, onRun } = ports;
     this.#ports = ports;
     this.#admitted = admitted;
     this.#wanted = new Notifier(clock);
@@ -79,6 +82,7 @@ export class AppliedWork {
       checkTypes,
       rpc,
       onIndex,
+      onRun,
     });
   }
 

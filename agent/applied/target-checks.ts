@@ -8,7 +8,7 @@ import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { Rpc } from '../../proto/rpc.ts';
-import { reportedLengthMax } from '../../proto/schema/constants.ts';
+import { reportedLengthMax, targetCheckId } from '../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { TargetResult } from '../../proto/schema/rpc/applied.ts';
 
@@ -32,6 +32,7 @@ export interface TargetChecksPorts {
   readonly clock: Clock;
   readonly checkTypes: CheckTypes;
   rpc(): Rpc;
+  onRun(report: RunReport): void;
   /** The leader has named this index of the work of the agent. */
   onIndex(index: number): void;
 }
@@ -40,7 +41,7 @@ export class TargetChecks {
   readonly #ports: TargetChecksPorts;
   readonly runner: CheckRunner;
   readonly #changes: Notifier;
-  /** By `TARGET/CHECK`, which is the id in the runner. */
+  /** By `targetCheckId`, which is the id in the runner. */
   #results = new Map<string, TargetResult>();
   /** Ids of the results that the leader lacks; null if it needs all. */
   #unsent: Set<string> | null = new Set();
@@ -52,7 +53,10 @@ export class TargetChecks {
     const onChange = ({ definition, to }: { definition: CheckDefinition; to: string }) => {
       if (to === 'stale') this.#update(definition.id);
     };
-    const onRun = ({ definition }: RunReport) => this.#update(definition.id);
+    const onRun = (report: RunReport) => {
+      ports.onRun(report);
+      this.#update(report.definition.id);
+    };
     this.runner = new CheckRunner({ node, clock, checkTypes, onChange, onRun });
   }
 
@@ -63,7 +67,7 @@ export class TargetChecks {
     this.runner.setOutputLimits(limits);
     this.#results = new Map();
     for (const { target, revision, definition } of checks) {
-      const id = `${target}/${definition.id}`;
+      const id = targetCheckId(target, definition.id);
       const known = this.runner.put({ ...definition, id }) === 'unchanged' ? before.get(id) : undefined;
       const { status = 'pending', isConfirmed = false, output = '' } = known ?? {};
       this.#results.set(id, { target, check: definition.id, revision, status, isConfirmed, output });

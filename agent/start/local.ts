@@ -78,6 +78,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     }),
     // Definitions may contain passwords.
     stored: local.store.value('applied', { mode: 0o600 }),
+    onRun: (report) => local.services.values.record(report),
     setFleetChecks: (checks) => local.services.setApplied(checks),
   });
   running.onStop(() => applied.stop());

@@ -86,6 +86,24 @@ export class Fleet {
   }
 }
 
+/** Runs `rollcall apply` with `fleet.yaml`. Resolves with the agents of the target when all of them see it passing. */
+export async function applyFleetFile(): Promise<string[]> {
+  const file = join(root, 'examples/demo/fleet.yaml');
+  const apply = new ManagedProcess('apply', [program, 'apply', file, '--http-addr', httpAddress('web-1')]);
+  if ((await apply.ended) !== 0) throw new Error(`rollcall apply failed: ${apply.lines.join('\n')}`);
+  return until('the target is checked', 30_000, targetAgents);
+}
+
+export const targetName = 'shop-url';
+
+/** Undefined unless three agents see the target passing. */
+export async function targetAgents(): Promise<string[] | undefined> {
+  type Target = { Checks: Array<{ Agents: Array<{ Node: string; Status: string }> }> };
+  const target = await ask<Target>('web-1', `/v1/targets/${targetName}`);
+  const passing = target?.Checks[0]?.Agents.filter(({ Status }) => Status === 'passing') ?? [];
+  return passing.length === 3 ? passing.map(({ Node }) => Node).sort() : undefined;
+}
+
 /** GET request to an agent. Returns undefined unless the status is 200. */
 export async function ask<T>(agent: string, path: string): Promise<T | undefined> {
   try {
@@ -151,7 +169,10 @@ export async function formed(): Promise<string | undefined> {
   if (!views.every((view) => view.filter((member) => member.Status === 1).length === agentNames.length)) {
     return undefined;
   }
-  const nodes = await ask<unknown[]>('web-1', '/v1/catalog/nodes');
+  // Only an agent that has synced can get a target, and only then does the catalog have its tagged addresses.
+  const nodes = (
+    await ask<Array<{ TaggedAddresses: { lan?: string } | null }>>('web-1', '/v1/catalog/nodes')
+  )?.filter(({ TaggedAddresses }) => TaggedAddresses?.lan);
   const checks = await ask<Array<{ CheckID: string; RollcallStatus: string }>>(
     'web-1',
     '/v1/health/node/web-1',

@@ -1,6 +1,17 @@
 /** `npm run demo` without `--script`: the user kills processes, and the demo prints the events. */
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { agentNames, ask, type Fleet, formed, httpAddress, serverNames, serviceUrl, until } from './fleet.ts';
+import {
+  agentNames,
+  applyFleetFile,
+  ask,
+  type Fleet,
+  formed,
+  httpAddress,
+  serverNames,
+  serviceUrl,
+  targetName,
+  until,
+} from './fleet.ts';
 import type { ManagedProcess } from './process.ts';
 import { Subscriber } from './subscriber.ts';
 
@@ -9,6 +20,7 @@ const restartMs = 20_000;
 
 export async function showEvents(fleet: Fleet): Promise<never> {
   const leader = await until('the cluster forms', 120_000, formed);
+  await applyFleetFile();
   // The events of the start would push the instructions out of the terminal.
   const { LastOffset } = await until('the leader responds', 60_000, () =>
     ask<{ LastOffset: number }>(leader, '/v1/status/cluster'),
@@ -16,7 +28,7 @@ export async function showEvents(fleet: Fleet): Promise<never> {
   const roles = {
     service: 'the shop',
     'web-1': 'client agent, checks the shop and serves the pages',
-    'web-2': 'client agent',
+    'web-2': `client agent, one of three that check the target ${targetName}`,
     ...Object.fromEntries(
       serverNames.map((name) => [name, name === leader ? 'server, the leader' : 'server']),
     ),
@@ -27,7 +39,7 @@ export async function showEvents(fleet: Fleet): Promise<never> {
   console.log(`
 Web page:     ${httpAddress('web-1')}/ui
 Status page:  ${httpAddress('web-1')}/status
-Commands:     npx rollcall members --http-addr ${httpAddress('web-1')}
+Commands:     npx rollcall members --http-addr ${httpAddress('web-1')}  # or: targets, checks, report
 
 Kill any process from another terminal. The demo restarts it after ${restartMs / 1000} s.
 ${kills.join('\n')}

@@ -2,6 +2,7 @@
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import {
   agentNames,
+  applyFleetFile,
   ask,
   type Fleet,
   formed,
@@ -9,6 +10,8 @@ import {
   leaderName,
   serverNames,
   setServiceMode,
+  targetAgents,
+  targetName,
   until,
 } from './fleet.ts';
 import { Subscriber } from './subscriber.ts';
@@ -51,11 +54,27 @@ async function failService(fleet: Fleet, subscriber: Subscriber): Promise<void> 
 }
 
 async function failAgent(fleet: Fleet, subscriber: Subscriber): Promise<void> {
+  await step('rollcall apply adds a check to all hosts, and a target without an agent', async () => {
+    const agents = await applyFleetFile();
+    if (!agents.includes('web-2')) throw new Error(`expected web-2 among the agents ${agents.join(', ')}`);
+    return `${agents.join(', ')} check ${targetName}`;
+  });
   await step('web-2 is killed: the other agents detect it', async () => {
     const from = subscriber.events.length;
     await fleet.kill('web-2');
     const event = await subscriber.next('node.failed', from, 30_000, about('node.failed', 'web-2'));
     return describe(event);
+  });
+  await step('another agent takes over the target, whose status does not change', async () => {
+    const agents = await until('a takeover', 15_000, async () => {
+      const now = await targetAgents();
+      return now?.includes('web-2') === false && now;
+    });
+    const statuses = subscriber.events
+      .filter(({ Node, Check }) => Node === targetName && Check !== '')
+      .map(({ To }) => To);
+    if (statuses.join() !== 'pending,passing') throw new Error(`the target was ${statuses.join(', ')}`);
+    return `${agents.join(', ')} check ${targetName}`;
   });
   await step('web-2 is started again', async () => {
     const from = subscriber.events.length;

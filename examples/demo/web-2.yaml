@@ -1,6 +1,8 @@
-# A client agent without checks. `npm run demo -- --script` kills it.
+# A client agent without local checks. It checks the target of fleet.yaml, because no other agent is in its zone.
+# `npm run demo -- --script` kills it.
 node_name: web-2
 datacenter: demo
+node_meta: { zone: b }
 bind_addr: 127.0.0.1
 client_addr: 127.0.0.1
 ports:

@@ -59,3 +59,8 @@ export const stoppingMs = 3_000;
 export const appliedKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
 /** Characters that are kept of what an agent saw of a target, and of what a cron job sent. */
 export const reportedLengthMax = 2_000;
+
+/** Identifies a check of a target among all checks of an agent. Names of nodes have no slash. */
+export function targetCheckId(target: string, check: string): string {
+  return `${target}/${check}`;
+}

@@ -6,11 +6,16 @@ const count = z.int().nonnegative();
 const names = z.array(text).readonly();
 const texts = z.record(text, text);
 const maintenance = text.nullable().describe('The reason; null if it is not in maintenance.');
+const appliedAs = z
+  .enum(['targets', 'cron_jobs'])
+  .optional()
+  .describe('Only for a node that `rollcall apply` has created.');
 
 export const listedCheck = z
   .object({
     Node: text,
     NodeState: text,
+    AppliedAs: appliedAs,
     NodeSince: text.describe("When the node got that state; '' if that is unknown."),
     ID: text,
     Name: text,
@@ -32,6 +37,7 @@ export const listedNode = z.object({
   Name: text,
   Address: text,
   Meta: texts,
+  AppliedAs: appliedAs,
   State: text,
   Since: text.describe("When it got that state; '' if that is unknown."),
   Status: text.describe('That of its worst check, or failed, missing, left or maintenance.'),

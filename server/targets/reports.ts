@@ -1,5 +1,7 @@
 /** What the agents have reported about their targets, and which of them have stopped reporting. Only the leader has it, in memory. */
+
 import type { ParamsOf } from '../../proto/rpc.ts';
+import { targetCheckId } from '../../proto/schema/constants.ts';
 import { appliedMax, type TargetResult } from '../../proto/schema/rpc/applied.ts';
 
 /** Agents report every 3 s. After this time without a report, the results of an agent are not fresh, and others take over. */
@@ -9,12 +11,8 @@ interface Reporter {
   session: string;
   sequence: number;
   silentMs: number;
-  /** By `resultKey`. */
+  /** By `targetCheckId`. */
   results: Map<string, TargetResult>;
-}
-
-function resultKey(target: string, check: string): string {
-  return `${target}/${check}`;
 }
 
 export class Reports {
@@ -31,7 +29,7 @@ export class Reports {
     if (!isComplete && (!isSameSession || sequence !== known.sequence + 1)) return false;
     const all = isComplete ? new Map<string, TargetResult>() : known!.results;
     if (all.size + results.length > 2 * appliedMax.targets) return false;
-    for (const result of results) all.set(resultKey(result.target, result.check), result);
+    for (const result of results) all.set(targetCheckId(result.target, result.check), result);
     this.#reporters.set(node, { session, sequence, silentMs: 0, results: all });
     return true;
   }
@@ -68,7 +66,7 @@ export class Reports {
 
   /** Undefined if the agent has reported nothing for this revision of the target. */
   resultOf(node: string, target: string, check: string, revision: number): TargetResult | undefined {
-    const result = this.#reporters.get(node)?.results.get(resultKey(target, check));
+    const result = this.#reporters.get(node)?.results.get(targetCheckId(target, check));
     return result?.revision === revision ? result : undefined;
   }
 }

@@ -1,4 +1,4 @@
-/** Compares the verdict for each check of a target with the catalog, and finds what has lasted too long: a tie, or no result at all. */
+/** Compares the majority for each check of a target with the catalog, and finds what has lasted too long: a tie, or no result at all. */
 import { builtInChecks, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
 import type { Target } from '../../proto/schema/definitions/applied.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
@@ -9,8 +9,8 @@ import { parsedOrNull, unreadableText } from '../applied/definitions.ts';
 import type { AppliedRow } from '../fsm/applied-state.ts';
 import type { TargetUpdate } from '../fsm/commands/applied.ts';
 import type { LeaderContext } from '../leader/context.ts';
+import { type Majority, majorityOf, outputOf, summaryOf } from './majority.ts';
 import type { Reports } from './reports.ts';
-import { outputOf, summaryOf, type Verdict, verdictOf } from './verdict.ts';
 
 /** A tie or a lack of results is a problem after this many intervals. A check with `cron` counts as one with this interval. */
 const intervalsMax = 3;
@@ -45,7 +45,7 @@ export class TargetStatuses {
   }
 
   isWaiting(row: AppliedRow, { checks }: Target): boolean {
-    return checks.some(({ definition }) => this.#verdict(row, definition.id, 'pending').isWaiting);
+    return checks.some(({ definition }) => this.#majority(row, definition.id, 'pending').isWaiting);
   }
 
   describe(row: AppliedRow): TargetStatus {
@@ -72,7 +72,7 @@ export class TargetStatuses {
     const ties: string[] = [];
     let isDecided = true;
     for (const { id, status: current } of this.#ownChecks(row)) {
-      const { status, isTie, isChecked, isWaiting } = this.#verdict(row, id, current);
+      const { status, isTie, isChecked, isWaiting } = this.#majority(row, id, current);
       isDecided &&= !isTie && !isWaiting;
       if (status !== current) {
         const views = this.#views(row, id);
@@ -128,11 +128,11 @@ export class TargetStatuses {
     return this.#leader.state().targetAgents.get(name) ?? [];
   }
 
-  #verdict(row: AppliedRow, check: string, current: string): Verdict {
-    const votes = this.#agents(row).map((node) =>
+  #majority(row: AppliedRow, check: string, current: string): Majority {
+    const reported = this.#agents(row).map((node) =>
       this.#reports.resultOf(node, row.name, check, row.revision),
     );
-    return verdictOf(current, votes);
+    return majorityOf(current, reported);
   }
 
   #views(row: AppliedRow, check: string): AgentView[] {

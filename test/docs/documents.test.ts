@@ -1,10 +1,12 @@
 /** Compares the names in all documents with the code. test/e2e/documents.test.ts runs their commands. */
+
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { buildProgram } from '../../agent/cli/program.ts';
+import { readAppliedFiles } from '../../agent/config/definitions/applied-files.ts';
 import { loadConfig } from '../../agent/config/load.ts';
 import { formatProblem } from '../../agent/config/problems.ts';
 import { fileSchema } from '../../agent/config/schema.ts';
@@ -83,6 +85,19 @@ test('YAML blocks are valid configuration', () =>
       const errors = problems.filter(({ level }) => level === 'error');
       expect.soft(errors.map(formatProblem)).toEqual([]);
       return errors.length === 0;
+    },
+  ));
+
+test('YAML blocks for rollcall apply are valid', () =>
+  expectAll(
+    3,
+    (markdown) => textsOf(markdown, 'yaml apply'),
+    async (text) => {
+      const file = join(folder, 'applied.yaml');
+      writeFileSync(file, text);
+      const { problems } = await readAppliedFiles([file]);
+      expect.soft(problems.map(formatProblem)).toEqual([]);
+      return problems.length === 0;
     },
   ));
 

@@ -66,6 +66,12 @@ describeWithPeers('commands of the documents', ['python3', 'curl', 'dig', 'check
     await user.follow('docs/quick-start.md');
   });
 
+  test('the guide to fleet checks, targets and cron jobs shows what it promises', async () => {
+    const { user, startServer } = await prepare({ 8080: await freePort() });
+    await startServer('node_meta: {role: web}');
+    await user.follow('docs/fleet.md');
+  });
+
   test('the commands of the production guide work', async () => {
     const { fleet } = await prepare();
     const [server] = await fleet.startServers(1);

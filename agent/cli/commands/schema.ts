@@ -1,6 +1,8 @@
 /** `rollcall schema`: JSON Schema (2020-12) of configuration files and events, for editors and tools. */
+
 import { Argument, Command } from 'commander';
 import { z } from 'zod';
+import { appliedInputs } from '../../../proto/schema/definitions/applied.ts';
 import { checkInput, serviceInput } from '../../../proto/schema/definitions.ts';
 import { healthEvent, streamRecord } from '../../../proto/schema/event.ts';
 import { localEvent } from '../../../proto/schema/local-event.ts';
@@ -9,7 +11,7 @@ import { newNameOf, oldTlsKeys } from '../../config/settings/old-tls-keys.ts';
 import { printJson } from '../common-options.ts';
 import type { Io } from '../terminal.ts';
 
-const what = ['config', 'check', 'service', 'event', 'record', 'local-event'] as const;
+const what = ['config', 'apply', 'check', 'service', 'event', 'record', 'local-event'] as const;
 type What = (typeof what)[number];
 
 /** Keys that a definition can have in a file only: the agent resolves them when it loads the configuration. */
@@ -48,6 +50,17 @@ const file = fileKeys.partial().extend({
   services: z.array(serviceInFile).optional().describe('Services of this host.'),
 });
 
+const applyFile = fileKeys
+  .partial()
+  .pick({ defaults: true, templates: true })
+  .extend({
+    fleet_checks: z.array(appliedInputs.fleet_checks.extend(inFiles)).optional(),
+    targets: z
+      .array(appliedInputs.targets.extend({ for_each: inFiles.for_each, checks: z.array(checkInFile) }))
+      .optional(),
+    cron_jobs: z.array(appliedInputs.cron_jobs.extend({ for_each: inFiles.for_each })).optional(),
+  });
+
 export function command(io: Io): Command {
   return new Command()
     .addArgument(new Argument('[type]', 'what the schema describes').choices(what).default('config'))
@@ -61,6 +74,7 @@ export function schemaOf(chosen: What): object {
 
 const schemas: Readonly<Record<What, readonly [title: string, schema: z.ZodType]>> = {
   config: ['Rollcall configuration file', file],
+  apply: ['File for rollcall apply', applyFile],
   check: ['Rollcall check', checkInput],
   service: ['Rollcall service', serviceInput],
   event: ['Rollcall event', healthEvent],

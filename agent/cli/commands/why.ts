@@ -1,7 +1,7 @@
 /** `rollcall why NODE`: the evidence for the latest failure of a node, and who cannot reach it now. */
 
 import { Command } from 'commander';
-import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
+import { builtInChecks, isLivenessCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import type { ApiCheck } from '../../http/consul/row-schemas.ts';
@@ -11,7 +11,7 @@ import { type Api, HttpError } from '../http-api.ts';
 import { requireNode, warnIfHidden } from '../names.ts';
 import { ago } from '../output/age.ts';
 import { formatRecord } from '../output/format-event.ts';
-import { formatEvidence } from '../output/format-evidence.ts';
+import { agentLines, formatEvidence } from '../output/format-evidence.ts';
 import { Exit, exitFailed, type Io, isTerminal, stripControlChars } from '../terminal.ts';
 
 const pageEvents = 20;
@@ -28,7 +28,12 @@ export function command(io: Io): Command {
         if (await hasUnrecordedFailure(api, node)) {
           return await printFromGossip(api, new Error('the servers have no leader'), node, options, io);
         }
-        const warning = await readWarning(api, node);
+        // The failures are shown also if the checks cannot be read.
+        const checks = await api.json(`/v1/health/node/${encodeURIComponent(node)}`).catch(() => []);
+        if (checks.length > 0 && !checks.some(({ CheckID }) => isLivenessCheckId(CheckID))) {
+          return await printFailedCheck(api, node, options, io);
+        }
+        const warning = checks.find(({ CheckID }) => CheckID === builtInChecks.reachability.id);
         await printFromLog(
           await io.progress('Searching the event log', () => readHistory(api, node)),
           warning,
@@ -51,10 +56,23 @@ async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
   );
 }
 
-/** The check that says which members cannot reach the node. The failures are shown also if it cannot be read. */
-async function readWarning(api: Api, node: string): Promise<ApiCheck | undefined> {
-  const checks = await api.json(`/v1/health/node/${encodeURIComponent(node)}`).catch(() => []);
-  return checks.find(({ CheckID }) => CheckID === builtInChecks.reachability.id);
+/** A node without an agent, such as a target, fails by its checks. */
+async function printFailedCheck(api: Api, node: string, options: SharedOptions, io: Io): Promise<void> {
+  const isFailure = ({ To }: HealthEvent) => To === 'critical' || To === 'stale';
+  const { events, logSince } = await readHistory(api, node, ['check.added', 'check.changed'], isFailure);
+  const failed = events.findLast(isFailure);
+  if (failed === undefined) throw noFailure(node, inLog(logSince));
+  const since = events.filter(({ Offset }) => Offset > failed.Offset);
+  if (options.format === 'json') return printJson(io, [failed, ...since]);
+  const check = stripControlChars(`${node}/${failed.Check}`);
+  await io.print(`${check} became ${failed.To} at ${whenOf(failed, io)} (event ${failed.Offset}).\n`);
+  for (const line of agentLines(failed.Evidence) ?? failed.Output.split('\n'))
+    await io.print(`  ${stripControlChars(line)}\n`);
+  await printSince(since, io);
+}
+
+function inLog(logSince: string): string {
+  return `in the event log${logSince && `, which begins at ${logSince}`}`;
 }
 
 async function printFromLog(
@@ -71,7 +89,7 @@ async function printFromLog(
     return options.format === 'json' ? printJson(io, [warning]) : undefined;
   if (failed === undefined) {
     if (!(await requireNode(apiOf(options, io), node))) await warnIfHidden(apiOf(options, io), io);
-    throw noFailure(node, `in the event log${logSince && `, which begins at ${logSince}`}`);
+    throw noFailure(node, inLog(logSince));
   }
   const evidence = events.filter(
     (event) => event === failed || (event.Kind === 'node.evidence' && event.Ref === failed.Offset),
@@ -136,13 +154,18 @@ interface NodeEvents {
   readonly logSince: string;
 }
 
-async function readHistory(api: Api, node: string): Promise<NodeEvents> {
+async function readHistory(
+  api: Api,
+  node: string,
+  kind = kinds,
+  isFailure = ({ Kind }: HealthEvent): boolean => Kind === 'node.failed',
+): Promise<NodeEvents> {
   const events: HealthEvent[] = [];
   let logSince = '';
-  for await (const { Events, Since } of searchLog(api, { node: [node], kind: kinds }, pageEvents)) {
+  for await (const { Events, Since } of searchLog(api, { node: [node], kind }, pageEvents)) {
     events.push(...Events.map(({ Event }) => Event));
     logSince = Since;
-    if (Events.some(({ Event }) => Event.Kind === 'node.failed')) break;
+    if (Events.some(({ Event }) => isFailure(Event))) break;
   }
   return { events: events.reverse(), logSince };
 }

@@ -14,8 +14,17 @@ type Evidence = FailureEvidence & { readonly lastProbe: Probe };
 export function formatEvidence(evidence: unknown, { columns } = plainDisplay): string {
   const lines = isKnownFormat(evidence)
     ? describe(evidence)
-    : [evidenceReason(evidence) ?? JSON.stringify(evidence)];
+    : (agentLines(evidence) ?? [evidenceReason(evidence) ?? JSON.stringify(evidence)]);
   return `${lines.map((line) => `  ${wrap(stripControlChars(line), columns - 4).join('\n    ')}`).join('\n')}\n`;
+}
+
+/** What each agent saw of a target; null for other evidence, and if there was no agent. */
+export function agentLines(evidence: unknown): string[] | null {
+  const agents = isRecord(evidence) && Array.isArray(evidence.Agents) ? evidence.Agents.filter(isRecord) : [];
+  const lines = agents.map(
+    ({ Node, Status, Output }) => `${Node}: ${Status}${Output ? `: ${String(Output).split('\n')[0]}` : ''}`,
+  );
+  return lines.length === 0 ? null : lines;
 }
 
 function isKnownFormat(evidence: unknown): evidence is Evidence {

@@ -53,5 +53,5 @@ export function useAllProblems(params: Params): ApiProblemPage | undefined {
 
 /** The agent runs the check, so it can be run now and has a duration. */
 export function hasRuns({ Type }: ListedCheck): boolean {
-  return !['ttl', 'alias', 'maintenance', ''].includes(Type);
+  return !['ttl', 'alias', 'maintenance', 'cron_job', 'refused', ''].includes(Type);
 }

@@ -12,6 +12,7 @@ import { ProblemEntries } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { At, Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
+import { TargetAgents } from '../parts/target-agents.tsx';
 import { nodeHref, serviceHref } from '../route.ts';
 
 const outputEveryMs = 10_000;
@@ -60,9 +61,14 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
             <Acknowledge key={Problem.ID} problem={Problem} />
           ))}
           <SilenceNote node={node} check={check} />
-          <Actions node={node} check={id} canRun={hasRuns(check) && check.NodeState === 'alive'} />
+          <Actions
+            node={node}
+            check={id}
+            canRun={hasRuns(check) && check.NodeState === 'alive' && !check.AppliedAs}
+          />
           <NewestOutput check={check} />
           {check.Notes !== '' && <p>{check.Notes}</p>}
+          {check.AppliedAs === 'targets' && <TargetAgents target={node} check={id} />}
           <Values checks={[check]} />
         </>
       )}

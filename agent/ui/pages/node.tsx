@@ -11,6 +11,7 @@ import { ProblemList } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
+import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
 
 const checksPerPage = 20;
@@ -46,6 +47,7 @@ export function NodePage({ name }: { name: string }) {
           {pager.buttons(checks.Matching)}
         </section>
       )}
+      {node?.AppliedAs === 'targets' && <TargetAgents target={name} />}
       {node?.State === 'alive' && <Values checks={checks?.Rows ?? []} />}
       <NodeHistory node={name} version={`${node?.State} ${node?.Since}`} />
       <RecordedEvents params={{ node: name }} />

@@ -2,8 +2,10 @@
  * Passes requests on to the agent of a node, for what only that agent has or can do: newest outputs, measured values, runs, maintenance. Each agent is connected to one of the servers, so a server without that
  * connection asks the other servers.
  */
+
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
+import { targetCheckId } from '../../../proto/schema/constants.ts';
 import { agentRpc } from '../../../proto/schema/rpc/agents.ts';
 import { verifyAgent } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
@@ -45,7 +47,13 @@ export const agentMethods = defineMethods(agentRpc, {
     access: ({ node, check }, request) => requireChecksRead(node, [check], request),
     runsOn: 'any',
     idempotency: 'read',
-    handle: (params, request) => askAgent('agent.values', params, request),
+    handle: ({ node, check }, request) => {
+      // Of a target, they are those of its first agent.
+      const [agent] = request.consensus.fsm.state.targetAgents.get(node) ?? [];
+      const params =
+        agent === undefined ? { node, check } : { node: agent, check: targetCheckId(node, check) };
+      return askAgent('agent.values', params, request);
+    },
   },
   'agent.uptime': {
     access: 'servers',

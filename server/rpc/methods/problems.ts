@@ -74,7 +74,9 @@ export async function readProblems(
       ? names.size
       : [...names.keys()].filter((name) => access.allows('node:read', name)).length;
   const count = (wanted: NodeState) => countReadable(state.catalog.lookups.nodeState.nodes(wanted));
-  const alive = count('alive');
+  // Targets and cron jobs have the state `alive` also while they are down.
+  const alive =
+    count('alive') - countReadable(state.applied.targets) - countReadable(state.applied.cron_jobs);
   const counts = {
     nodes: { alive, expected: alive + count('failed') + countReadable(state.absentNodes) },
     services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),

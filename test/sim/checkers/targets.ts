@@ -1,4 +1,4 @@
-/** Compares the events of targets with what happened to the devices behind them. It knows nothing of agents, votes or assignments. */
+/** Compares the events of targets with what happened to the devices behind them. It knows nothing of agents, majorities or assignments. */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 
 /** Oldest first. */

@@ -6,9 +6,9 @@ const readOnly = () => startApi({}, undefined, { readOnly: true });
 
 test('the read-only listener refuses every change', async () => {
   const api = await readOnly();
-  const writes = Object.keys(allRoutes).filter((route) => !route.startsWith('GET '));
+  const writes = Object.keys(allRoutes).filter((route) => !/^(GET|HEAD) /.test(route));
   expect(writes.length).toBeGreaterThan(20);
-  for (const route of writes) {
+  for (const route of [...writes, 'GET /v1/ping/{secret}']) {
     const [method, path] = route.split(' ') as [string, string];
     const answer = await api.request(path.replace(/\{.*/, 'web'), { method });
     expect([route, answer.status, answer.text]).toEqual([

@@ -5,9 +5,9 @@ import type { AgentView, TargetResult } from '../../proto/schema/rpc/applied.ts'
 const severities: readonly string[] = ['passing', 'warning', 'critical'];
 
 /** What an assigned agent has reported for the current definition; undefined if it has reported nothing yet. */
-export type Vote = Pick<TargetResult, 'status' | 'isConfirmed'> | undefined;
+export type AgentResult = Pick<TargetResult, 'status' | 'isConfirmed'> | undefined;
 
-export interface Verdict {
+export interface Majority {
   readonly status: string;
   /** All results are in, and no status has a majority. */
   readonly isTie: boolean;
@@ -24,20 +24,20 @@ export interface Verdict {
  * An agent whose result is still to come could have any, so the status changes only if it does so for all of them. Otherwise the
  * first agent to report, to a new leader or after a move, would be a majority by itself.
  */
-export function verdictOf(current: string, votes: readonly Vote[]): Verdict {
+export function majorityOf(current: string, reported: readonly AgentResult[]): Majority {
   const now = severities.indexOf(current);
   const results: number[] = [];
   let awaited = 0;
-  for (const vote of votes) {
-    if (vote?.status === 'refused' || vote?.status === 'stale') continue;
-    const severity = severities.indexOf(vote?.status ?? '');
+  for (const result of reported) {
+    if (result?.status === 'refused' || result?.status === 'stale') continue;
+    const severity = severities.indexOf(result?.status ?? '');
     // The thresholds of a check, such as failures_before_critical, also hold for an agent that has just taken over.
-    const counts = severity !== -1 && (vote!.isConfirmed || now === -1 || severity === now);
+    const counts = severity !== -1 && (result!.isConfirmed || now === -1 || severity === now);
     if (counts) results.push(severity);
     else awaited += 1;
   }
-  const isChecked = votes.some(
-    (vote) => vote !== undefined && vote.status !== 'refused' && vote.status !== 'stale',
+  const isChecked = reported.some(
+    (result) => result !== undefined && result.status !== 'refused' && result.status !== 'stale',
   );
   const isWaiting = awaited > 0;
   if (results.length === 0) return { status: current, isTie: false, isChecked, isWaiting };
@@ -54,8 +54,7 @@ export function verdictOf(current: string, votes: readonly Vote[]): Verdict {
 /** The output of the check: what the majority saw, and who saw what. */
 export function outputOf(status: string, views: readonly AgentView[]): string {
   const agreeing = views.filter((view) => view.status === status);
-  // If the results were passing, warning and critical, or two of them, the median may have no agent of its own.
-  const { output = '' } = agreeing[0] ?? views.find((view) => severities.includes(view.status)) ?? {};
+  const { output = '' } = agreeing[0] ?? {};
   const agents = views.length === 1 ? 'agent' : 'agents';
   return `${output.trimEnd()}\n${agreeing.length} of ${views.length} ${agents}: ${summaryOf(views)}`.trim();
 }

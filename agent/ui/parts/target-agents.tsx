@@ -1,0 +1,37 @@
+/** What each agent sees of a target. An agent that differs from the majority causes no event, so this is where it shows. */
+import type { ApiTarget } from '../../http/applied/targets-schemas.ts';
+import { usePolled } from '../data/polled.ts';
+import { nodeHref } from '../route.ts';
+import { Status } from './status.tsx';
+import { Table } from './table.tsx';
+
+const everyMs = 5_000;
+
+/** Without `check`, all checks of the target. */
+export function TargetAgents({ target, check }: { target: string; check?: string }) {
+  const [found] = usePolled<ApiTarget>(`/v1/targets/${encodeURIComponent(target)}`, everyMs);
+  if (found === undefined) return null;
+  const checks =
+    typeof found === 'string' ? [] : found.Checks.filter(({ CheckID }) => (check ?? CheckID) === CheckID);
+  const rows = checks.flatMap(({ CheckID, Agents }) => Agents.map((agent) => ({ ...agent, CheckID })));
+  if (typeof found !== 'string' && checks.length === 0) return null;
+  return (
+    <section>
+      <h2>Checked by</h2>
+      {typeof found === 'string' && <p class="quiet">The agents cannot be loaded: {found}</p>}
+      {typeof found !== 'string' && rows.length === 0 && <p>No agent checks this target.</p>}
+      {rows.length > 0 && (
+        <Table
+          rows={rows}
+          keyOf={({ CheckID, Node }) => `${CheckID} ${Node}`}
+          columns={{
+            Status: (row) => <Status status={row.Status} />,
+            Agent: ({ Node }) => <a href={nodeHref(Node)}>{Node}</a>,
+            Check: ({ CheckID }) => CheckID,
+            Output: ({ Output }) => Output.split('\n')[0]!.slice(0, 200),
+          }}
+        />
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,137 @@
+/** `apply`, `export`, `targets` and `cron-jobs` against one real agent, as with `--dev`. */
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { AgentHarness } from '../../agent-harness.ts';
+import { rollcall } from '../harness.ts';
+
+const secret = '11111111-2222-3333-4444-555555555555';
+let harness: AgentHarness;
+let siteUrl = '';
+const site = createServer((request, response) => {
+  if (request.url === '/moved') response.writeHead(302, { Location: `${harness.url}/v1/status/leader` });
+  else response.statusCode = request.url === '/down' ? 503 : 200;
+  response.end();
+});
+
+const run = (...argv: string[]) => rollcall([...argv, '--http-addr', harness.url, '--token', secret]);
+const outputOf = (...argv: string[]) => expect.poll(async () => (await run(...argv)).out, { interval: 100 });
+
+function apply(text: string, ...flags: string[]) {
+  const file = join(harness.folder, 'fleet.yml');
+  writeFileSync(file, text);
+  return run('apply', file, '--by', 'ann', ...flags);
+}
+
+beforeAll(async () => {
+  await once(site.listen(0, '127.0.0.1'), 'listening');
+  siteUrl = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
+  harness = new AgentHarness(afterAll);
+  harness.write(`
+acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${secret}}}
+enable_script_checks: true
+node_meta: {role: web}
+services: [{name: shop}]`);
+  await harness.start();
+  const dryRun = () => apply('fleet_checks: [{id: d, disk: /, interval: 1m}]', '--dry-run');
+  await vi.waitFor(async () => expect((await dryRun()).out).toContain('1 host'), { timeout: 60_000 });
+  return () => void site.close();
+});
+
+test('an error in a file is reported with line and key, and nothing is applied', async () => {
+  const { code, error } = await apply(
+    'fleet_checks:\n  - {id: a, disk: /, interval: 1m}\n  - {id: b, disk: /, intervall: 1m}\n',
+  );
+  expect(code).toBe(1);
+  expect(error).toMatch(
+    /fleet\.yml:3:22: error: fleet_checks\[1\]\.intervall: is not a known key \(did you mean "interval"\?\)/,
+  );
+  expect((await apply('# nothing\n', '--prune')).code).toBe(1);
+  expect((await run('export')).out).toBe('fleet_checks: []\ntargets: []\ncron_jobs: []\n');
+});
+
+test('a dry run shows differences and hosts without passwords, and an export applies without a change', async () => {
+  const file = (interval: string, password: string, role: string) => `
+defaults: {check: {interval: ${interval}}}
+fleet_checks:
+  - {id: site, select: {meta: {role: ${role}}}, http: "${siteUrl}", header: {X-Token: [${password}]}}`;
+  expect((await apply(file('1m', 'first-secret', 'web'))).out).toMatch(
+    /^\+ fleet check site, on 1 host: web-1\nApplied as event \d+: 1 added/,
+  );
+  const dry = await apply(file('2m', 'second-secret', 'wbe'), '--dry-run');
+  expect(dry.out).toContain('~ fleet check site, on 1 host: web-1\n    select.meta.role: web → wbe\n');
+  expect(dry.out).toContain('header.X-Token[0]: (hidden) → (hidden)\n    interval: 1m → 2m\nDry run');
+  expect(dry.error).toContain('warning: fleet_checks site: no host matches its selector');
+  expect((await apply((await run('export')).out)).out).toBe('No differences (1 unchanged).\n');
+  await outputOf('events', '--kind', 'definitions.applied').toMatch(
+    /ann \(token [\da-f-]{36}\) added fleet_checks\/site/,
+  );
+});
+
+test('script settings do not let applied checks run programs or reach the API, and a failing one leaves discovery alone', async () => {
+  const { error } = await apply(
+    `
+defaults: {check: {interval: 1s}}
+fleet_checks:
+  - {id: program, args: [/bin/true]}
+  - {id: direct, http: "${harness.url.replace('127.0.0.1', 'localhost')}/v1/status/leader"}
+  - {id: redirect, http: "${siteUrl}/moved"}
+  - {id: proxied, http: "${harness.url}/v1/status/leader", proxy: "${siteUrl}"}
+  - {id: down, http: "${siteUrl}/down"}`,
+    '--prune',
+  );
+  expect(error).toContain('fleet_checks program: will not run on web-1');
+  await outputOf('checks', 'program').toMatch(/^warning .* not run: .*allow: \[programs\]/m);
+  for (const id of ['direct', 'redirect', 'proxied'])
+    await outputOf('checks', id).toMatch(/^warning .* not run: .*allow: \[agent_api\]/m);
+  await outputOf('checks', 'down').toMatch(/^critical/m);
+  const headers = { 'X-Consul-Token': secret };
+  expect(
+    (await harness.request('GET', '/v1/health/service/shop?passing', undefined, headers)).json(),
+  ).toHaveLength(1);
+  expect(
+    (await harness.request('PUT', '/v1/agent/check/deregister/down', undefined, headers)).text,
+  ).toContain('is a fleet check');
+});
+
+test('one agent checks a target, which has evidence, measured values and maintenance like any node', async () => {
+  await apply(
+    `targets: [{name: blog, checks: [{id: home, http: "${siteUrl}/down", interval: 1s}]}]`,
+    '--prune',
+  );
+  await outputOf('targets').toMatch(/^blog +home +critical +web-1$/m);
+  expect((await run('why', 'blog')).out).toMatch(
+    /^blog\/home became critical at .*\n {2}web-1: critical: HTTP GET .* 503/,
+  );
+  expect((await run('problems')).out).toContain('1 of 1 node alive');
+  const values = await harness.request('GET', '/v1/health/values/blog?check=home', undefined, {
+    'X-Consul-Token': secret,
+  });
+  expect(values.json<{ Values: unknown[] }>().Values).toHaveLength(1);
+  await run('maint', '--enable', '--node', 'blog', '--reason', 'moving');
+  await outputOf('events', '--node', 'blog').toMatch(/maintenance\.started .* moving/);
+  expect((await harness.request('GET', '/v1/targets')).json()).toEqual([]);
+});
+
+test('the URL of a cron job needs no token, takes a log of any size, and ends with the job', async () => {
+  await apply('cron_jobs: [{name: backup, cron: "0 3 * * *"}]', '--prune');
+  const url = (await run('cron-jobs', 'backup')).out.trim();
+  const status = async (end: string, init?: RequestInit) => (await fetch(url + end, init)).status;
+  expect([await status('/start', { method: 'HEAD' }), await status('/256'), await status('x')]).toEqual([
+    200, 400, 404,
+  ]);
+  expect(await status('/2', { method: 'POST', body: `${'copying\n'.repeat(300_000)}disk full` })).toBe(200);
+  expect(JSON.parse((await run('cron-jobs', '--format', 'json')).out)).toMatchObject([
+    {
+      Status: 'critical',
+      Output: expect.stringMatching(/^The job failed with exit code 2 after .*disk full$/s),
+    },
+  ]);
+  expect(await status('')).toBe(200);
+  expect((await run('cron-jobs')).out).toMatch(/^backup +passing/m);
+  await apply('cron_jobs: []', '--prune');
+  expect(await status('')).toBe(404);
+});

@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import type { TargetResult } from '../../../proto/schema/rpc/applied.ts';
+import { Reports } from '../../../server/targets/reports.ts';
+
+function report(sequence: number, isComplete: boolean, status: TargetResult['status']) {
+  const results = [{ target: 'blog', check: 'home', revision: 7, status, isConfirmed: true, output: '' }];
+  return { node: 'a', nodeId: 'id', session: 's', sequence, isComplete, results };
+}
+
+test('changes count only after all earlier reports, and a late report does not replace a newer one', () => {
+  const reports = new Reports();
+  const status = (revision = 7) => reports.resultOf('a', 'blog', 'home', revision)?.status;
+  expect(reports.receive(report(4, false, 'warning'))).toBe(false);
+  expect(reports.receive(report(6, true, 'passing'))).toBe(true);
+  reports.receive(report(5, true, 'critical'));
+  expect(reports.receive(report(8, false, 'critical'))).toBe(false);
+  expect([status(), status(8)]).toEqual(['passing', undefined]);
+  expect(reports.receive(report(7, false, 'critical'))).toBe(true);
+  expect(status()).toBe('critical');
+});
