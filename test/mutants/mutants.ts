@@ -7,6 +7,7 @@ import { notifyMutants } from './notify-mutants.ts';
 import { pastMutants } from './past-mutants.ts';
 import { shellMutants } from './shell-mutants.ts';
 import { systemMutants } from './system-mutants.ts';
+import { targetMutants } from './target-mutants.ts';
 
 export const mutants: readonly Mutant[] = [
   ...coreMutants,
@@ -17,4 +18,5 @@ export const mutants: readonly Mutant[] = [
   ...historyMutants,
   ...accessMutants,
   ...livenessMutants,
+  ...targetMutants,
 ];

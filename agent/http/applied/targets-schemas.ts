@@ -23,5 +23,5 @@ export type ApiTarget = JsonOf<typeof target>;
 
 export const operations = {
   'GET /v1/targets': { summary: 'All targets, and what each of their agents sees.', answer: z.array(target) },
-  'GET /v1/targets/{name}': { summary: 'One target, and what each of its agents sees.', answer: target },
+  'GET /v1/targets/{target}': { summary: 'One target, and what each of its agents sees.', answer: target },
 } satisfies Operations;

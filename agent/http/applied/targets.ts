@@ -8,7 +8,7 @@ import type { ApiTarget } from './targets-schemas.ts';
 
 export const targetRoutes = defineRoutes(() => import('./targets-schemas.ts'), {
   'GET /v1/targets': { access: { filtered: ['node:read'] }, handler: list },
-  'GET /v1/targets/{name}': { access: { filtered: ['node:read'] }, handler: one },
+  'GET /v1/targets/{target}': { access: { filtered: ['node:read'] }, handler: one },
 });
 
 async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiTarget[]>> {

@@ -21,6 +21,7 @@ const values: Readonly<Record<string, string>> = {
   service_id: 'web',
   state: 'any',
   cursor: 'me',
+  target: 'blog',
   // The anonymous token and the first policy exist in every cluster.
   accessor: '00000000-0000-0000-0000-000000000002',
   id: '00000000-0000-0000-0000-000000000001',
@@ -53,6 +54,10 @@ test('the JSON of every GET route of a running agent has the documented form, wi
   await agent.request('PUT', '/v1/event/fire/deploy');
   await agent.request('PUT', '/v1/events/cursors/me', { Offset: 1 });
   await agent.request('PUT', '/v1/silences', { Node: 'x', By: 'me', Reason: 'test', For: '1h' });
+  await agent.request('PUT', '/v1/apply', {
+    targets: [{ name: 'blog', checks: [{ id: 'port', tcp: '127.0.0.1:1', interval: '1s' }] }],
+    cron_jobs: [{ name: 'backup', every: '24h' }],
+  });
 
   const { paths, components } = (await openApiDocument({ strict: true })) as {
     readonly paths: Record<string, { readonly get?: Operation }>;

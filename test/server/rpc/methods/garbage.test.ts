@@ -25,6 +25,8 @@ test('invalid parameters of any method give an expected error', async () => {
   const careless = [
     'status',
     'bootstrap.status',
+    'applied.list',
+    'cron.list',
     'cursor.list',
     'server.health',
     'autopilot.config',
