@@ -63,12 +63,12 @@ export class CheckRunner {
     return [...this.#checks.values()].map((check) => check.save());
   }
 
-  /** Adds a check, or replaces the one with the same id. An unchanged definition changes nothing. */
-  put(definition: CheckDefinition): 'added' | 'replaced' | 'unchanged' {
+  /** Adds a check, or replaces the one with the same id. An unchanged definition changes nothing. `firstRunMs`: see `CheckSchedule`. */
+  put(definition: CheckDefinition, firstRunMs?: number): 'added' | 'replaced' | 'unchanged' {
     const { id } = definition;
     const before = this.#checks.get(id);
     if (before?.fingerprint === fingerprintOf(definition)) return 'unchanged';
-    const check = new ScheduledCheck(this.#host, definition, this.#isExternal(definition));
+    const check = new ScheduledCheck(this.#host, definition, this.#isExternal(definition), firstRunMs);
     const saved = before?.save() ?? this.#saved.get(id);
     if (saved !== undefined) check.restore(saved, before === undefined);
     this.#saved.delete(id);

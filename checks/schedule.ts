@@ -11,8 +11,8 @@ import type { CheckState, Now } from './status-machine.ts';
 
 /** Offsets are multiples of this, so that one wake-up of the process starts many checks. */
 const slotMs = 100;
-/** The first run starts within this time, or within the interval if that is shorter. */
-export const firstRunMsMax = 2_000;
+/** The default of `firstRunMs`. */
+export const firstRunMsDefault = 2_000;
 /** The recovery interval doubles each time after this many failures. */
 const failuresBeforeBackOff = 10;
 /** Bound of the computation that finds out when the result of a cron check is stale. */
@@ -22,6 +22,8 @@ export interface CheckSchedule {
   readonly intervalMs: number;
   /** From 0 to less than the interval. */
   readonly offsetMs: number;
+  /** The first run starts within this time, or within the interval if that is shorter. */
+  readonly firstRunMs: number;
   readonly retryIntervalMs: number;
   readonly recoveryIntervalMs: number;
   readonly recoveryIntervalMaxMs: number;
@@ -32,12 +34,17 @@ export interface CheckSchedule {
   readonly nextCronMs: ((afterWallMs: number) => number | null) | null;
 }
 
-export function scheduleOf(node: string, definition: CheckDefinition): CheckSchedule {
+export function scheduleOf(
+  node: string,
+  definition: CheckDefinition,
+  firstRunMs = firstRunMsDefault,
+): CheckSchedule {
   const { id, cron, intervalMs, staleAfterIntervals, timeoutMs } = definition;
   const recoveryIntervalMs = definition.recoveryIntervalMs ?? intervalMs;
   return {
     intervalMs,
     offsetMs: offsetOf(node, id, intervalMs),
+    firstRunMs,
     retryIntervalMs: definition.retryIntervalMs ?? intervalMs,
     recoveryIntervalMs,
     recoveryIntervalMaxMs: Math.max(recoveryIntervalMs, definition.recoveryIntervalMaxMs ?? 0),
@@ -61,7 +68,7 @@ export function offsetOf(node: string, checkId: string, intervalMs: number): num
 /** Time of the first start on the monotonic clock; Infinity when there is none. */
 export function firstStartMs(schedule: CheckSchedule, now: Now): number {
   if (schedule.nextCronMs !== null) return toMonotonic(schedule.nextCronMs(now.wallMs), now);
-  const withinMs = Math.min(schedule.intervalMs, firstRunMsMax);
+  const withinMs = Math.min(schedule.intervalMs, schedule.firstRunMs);
   return now.nowMs + (schedule.offsetMs / schedule.intervalMs) * withinMs;
 }
 

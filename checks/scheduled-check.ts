@@ -12,7 +12,7 @@ import { truncateOutput, truncateTtlOutput } from './output-buffer.ts';
 import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';
 import { RunLoop } from './run-loop.ts';
 import { fingerprintOf, recordOf, restoreState, type SavedCheck } from './saved-check.ts';
-import { type CheckSchedule, firstRunMsMax, scheduleOf, staleAtMs } from './schedule.ts';
+import { type CheckSchedule, scheduleOf, staleAtMs } from './schedule.ts';
 import type { SharedTimers } from './shared-timers.ts';
 import {
   applyResult,
@@ -62,12 +62,17 @@ export class ScheduledCheck {
   #startedAtMs = 0;
   #stopped = false;
 
-  /** `isExternal`: the status is set from outside. */
-  constructor(host: ScheduledCheckHost, definition: CheckDefinition, isExternal: boolean) {
+  /** `isExternal`: the status is set from outside. `firstRunMs`: see `CheckSchedule`. */
+  constructor(
+    host: ScheduledCheckHost,
+    definition: CheckDefinition,
+    isExternal: boolean,
+    firstRunMs?: number,
+  ) {
     this.definition = definition;
     this.fingerprint = fingerprintOf(definition);
     this.#host = host;
-    this.#schedule = scheduleOf(host.node, definition);
+    this.#schedule = scheduleOf(host.node, definition, firstRunMs);
     this.#state = initialState(this.#now(), definition.initialStatus ?? 'pending');
     this.#loop = isExternal
       ? null
@@ -185,7 +190,7 @@ export class ScheduledCheck {
     if (spec.type === 'ttl') return Math.max(this.#state.resultAtMs ?? 0, this.#startedAtMs) + spec.ttlMs;
     if (this.#loop === null || this.#state.status === 'stale') return Number.POSITIVE_INFINITY;
     // After a restart the first run must have had time to end.
-    const firstResultMs = this.#startedAtMs + firstRunMsMax + timeoutMs;
+    const firstResultMs = this.#startedAtMs + this.#schedule.firstRunMs + timeoutMs;
     return Math.max(firstResultMs, staleAtMs(this.#schedule, this.#state, this.#now()));
   }
 

@@ -1,6 +1,8 @@
 /** Runs the checks of the targets that this agent was assigned, and reports their statuses to the leader, which decides. */
+
 import type { RunReport } from '../../checks/reports.ts';
 import { CheckRunner } from '../../checks/runner.ts';
+import { firstRunMsDefault } from '../../checks/schedule.ts';
 import type { OutputLimits } from '../../checks/scheduled-check.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
 import { isRefusal } from '../../checks/types/refused.ts';
@@ -17,6 +19,8 @@ const reportMs = 3_000;
 /** Changes within this time are sent together. */
 const gatherMs = 20;
 const retryMs = 500;
+/** Time for the first run of each new check. Thousands at once would run into timeouts, and keep the agent from reporting. */
+const firstRunMsEach = 10;
 
 export interface TargetCheck {
   readonly target: string;
@@ -45,6 +49,7 @@ export class TargetChecks {
   #results = new Map<string, TargetResult>();
   /** Ids of the results that the leader lacks; null if it needs all. */
   #unsent: Set<string> | null = new Set();
+  #isUrgent = false;
 
   constructor(ports: TargetChecksPorts) {
     const { node, clock, checkTypes } = ports;
@@ -66,25 +71,32 @@ export class TargetChecks {
     if (before.size + checks.length === 0) return;
     this.runner.setOutputLimits(limits);
     this.#results = new Map();
+    const fresh = checks.filter(
+      ({ target, revision, definition }) =>
+        before.get(targetCheckId(target, definition.id))?.revision !== revision,
+    );
+    const firstRunMs = Math.max(firstRunMsDefault, fresh.length * firstRunMsEach);
     for (const { target, revision, definition } of checks) {
       const id = targetCheckId(target, definition.id);
-      const known = this.runner.put({ ...definition, id }) === 'unchanged' ? before.get(id) : undefined;
+      const known =
+        this.runner.put({ ...definition, id }, firstRunMs) === 'unchanged' ? before.get(id) : undefined;
       const { status = 'pending', isConfirmed = false, output = '' } = known ?? {};
       this.#results.set(id, { target, check: definition.id, revision, status, isConfirmed, output });
     }
     for (const id of before.keys()) if (!this.#results.has(id)) this.runner.remove(id);
     this.#unsent = null;
-    this.#changes.notify();
+    this.#sendSoon();
   }
 
   /** Reports until `signal` aborts. An agent without targets sends nothing. */
   async report(signal: AbortSignal): Promise<void> {
     const { node, nodeId, session, clock, rpc, onIndex } = this.#ports;
     for (let sequence = 1; !signal.aborted; ) {
-      if (this.#unsent?.size === 0)
+      if (this.#unsent !== null && !this.#isUrgent)
         await this.#changes.wait(this.#results.size === 0 ? 3_600_000 : reportMs, signal);
       await sleep(clock, gatherMs, signal);
       const unsent = this.#unsent;
+      this.#isUrgent = false;
       if (signal.aborted || (unsent !== null && this.#results.size === 0)) continue;
       const results =
         unsent === null ? [...this.#results.values()] : [...unsent].map((id) => this.#results.get(id)!);
@@ -116,10 +128,18 @@ export class TargetChecks {
     // Only the status after a first result has not passed the thresholds.
     const isFirst = ['pending', 'stale', 'refused'].includes(before.status);
     const isConfirmed = hasReachedThreshold || (!isFirst && (before.isConfirmed || status !== before.status));
-    if (status === before.status && isConfirmed === before.isConfirmed) return;
-    const output = status === before.status ? before.output : view.output.slice(0, reportedLengthMax);
+    const isSame = status === before.status && isConfirmed === before.isConfirmed;
+    // A failure may change its reason. That waits for the next report, and the output of a passing check is not worth one.
+    const isCurrent = status !== before.status || (status !== 'passing' && view.result !== 'passing');
+    const output = isCurrent ? view.output.slice(0, reportedLengthMax) : before.output;
+    if (isSame && output === before.output) return;
     this.#results.set(id, { ...before, status, isConfirmed, output });
     this.#unsent?.add(id);
+    if (!isSame) this.#sendSoon();
+  }
+
+  #sendSoon(): void {
+    this.#isUrgent = true;
     this.#changes.notify();
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import type { CheckView } from '../../checks/reports.ts';
-import { firstRunMsMax } from '../../checks/schedule.ts';
+import { firstRunMsDefault } from '../../checks/schedule.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
 import { afterRunning } from '../../proto/running-time.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
@@ -34,7 +34,7 @@ export class ServiceRemovals {
     this.cancel(id);
     if (view?.status !== 'critical' || serviceId === '' || deregisterServiceAfterMs === null) return;
     // After a restart the service may have recovered, so there must be time for a new result.
-    const leftMsMin = view.restored ? firstRunMsMax + timeoutMs : 0;
+    const leftMsMin = view.restored ? firstRunMsDefault + timeoutMs : 0;
     const leftMs = Math.max(leftMsMin, deregisterServiceAfterMs - view.statusForMs);
     this.#removeIn(leftMs, id, () => this.#ports.remove(serviceId, id, deregisterServiceAfterMs));
   }

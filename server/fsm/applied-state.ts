@@ -1,7 +1,10 @@
 /** The fields of the table `applied`, and the functions that keep its lookups in step. */
+
 import { z } from 'zod';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { AppliedKind } from '../../proto/schema/definitions/applied.ts';
 import { appliedSource } from '../../proto/schema/rpc/applied.ts';
+import type { Catalog } from '../catalog/catalog.ts';
 import { count } from './table.ts';
 
 /** `revision`: Raft index of the command that wrote it. */
@@ -33,6 +36,11 @@ export interface AppliedState {
   /** By the name of the job, and that name by its secret. */
   readonly cronRuns: Map<string, CronRun>;
   readonly cronSecrets: Map<string, string>;
+}
+
+/** Whether this node of another catalog is a target or cron job, and the same kind of node in `catalog`. */
+export function isAppliedIn(catalog: Catalog, row: NodeRow | undefined): boolean {
+  return row?.appliedAs !== undefined && catalog.node(row.name)?.appliedAs === row.appliedAs;
 }
 
 /** The id of the only check of a cron job. */

@@ -1,4 +1,5 @@
 /** Who was notified of a problem or why not, and who would be notified of a failure. */
+
 import { ExpectedError } from '../../proto/errors.ts';
 import { isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import { affectsDiscovery, startPeriodOf } from '../../proto/schema/check-labels.ts';
@@ -6,6 +7,7 @@ import { serfHealth } from '../../proto/schema/constants.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { NotifyExplanation } from '../../proto/schema/rpc/notify.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
 import type { State } from '../fsm/state.ts';
 import { recordsOf } from '../fsm/tables/notify.ts';
 import { missingInstances } from '../problems/missing-instances.ts';
@@ -166,6 +168,13 @@ export function knownSubject(
   id: string,
 ): Subject {
   const check = id === serfHealth ? '' : id;
+  if (check === '' && catalog.node(node)?.appliedAs !== undefined) {
+    const names = catalog.checksOf(node).map((row) => `${node}/${row.id}`);
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      `${node} has no agent and fails only by its checks: name ${joinNames(names)}`,
+    );
+  }
   const absent = absentNodes.get(node);
   if (absent !== undefined && catalog.check(node, check) === undefined) {
     const subject = check === '' ? absent.subject : problems.get(node)?.get(check)?.subject;

@@ -1,5 +1,7 @@
 /** Problems of checks. They follow the events, because one command can contain a failure and its recovery. */
-import { isMaintenanceId, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
+
+import { builtInChecks, isMaintenanceId, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
+import type { CheckRow } from '../../proto/schema/catalog.ts';
 import { startPeriodOf } from '../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
@@ -118,9 +120,15 @@ export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void
     const { check, service } = row.subject;
     if (event.Check === '' ? service !== event.Service : check !== event.Check) continue;
     // Built-in checks are removed when their cause has ended.
-    if (isReservedCheckId(check)) end(change, row, at, 'passing');
+    if (isReservedCheckId(check)) end(change, row, at, endsInFailure(change, row) ? '' : 'passing');
     else pause(change, afterRemoval(change, row, at), 'deregistered', at);
   }
+}
+
+/** It is no recovery if the agents of a target agree again because all of them see the failure, or none is left. */
+function endsInFailure({ catalog }: ProblemChange, { subject: { node, check } }: ProblemRow): boolean {
+  const isFailed = ({ id, status }: CheckRow) => !isReservedCheckId(id) && badStatuses.has(status);
+  return check === builtInChecks.disagreement.id && catalog.checksOf(node).some(isFailed);
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Merges the problems of a snapshot that an operator restores. As in the catalog, agents that the cluster knows keep theirs. */
+import { isAppliedIn } from '../fsm/applied-state.ts';
 import type { RestoreContext } from '../fsm/table.ts';
 import { end, momentOf, type ProblemChange, put } from './lifecycle.ts';
 import { updateService } from './services.ts';
@@ -13,6 +14,7 @@ export function restoreProblems(
   const isKept = (node: string) =>
     node === '' ||
     catalogBefore.node(node)?.external === false ||
+    isAppliedIn(catalog, catalogBefore.node(node)) ||
     (state.absentNodes.has(node) && catalog.node(node) === undefined);
   const isTaken = (node: string) =>
     !isKept(node) && (catalog.node(node) !== undefined || saved.absentNodes.has(node));

@@ -10,6 +10,8 @@ export interface Assignment {
   readonly agents: readonly string[];
   /** All its agents have results, so one can be replaced while the others go on. */
   readonly mayMove: boolean;
+  /** Agents that turned out to refuse one of its checks, for example for lack of a variable. They are chosen only if no other is left. */
+  readonly refusing: ReadonlySet<string>;
 }
 
 export interface AvailableAgent {
@@ -48,7 +50,8 @@ export function* planMoves(
     const key = requirementsKey(target);
     const candidates = byRequirements.get(key) ?? candidatesOf(target, all);
     byRequirements.set(key, candidates);
-    const chosen = agents.flatMap((name) => candidates.get(name) ?? []).slice(0, target.agents);
+    const staying = agents.filter((name) => !assignment.refusing.has(name));
+    const chosen = staying.flatMap((name) => candidates.get(name) ?? []).slice(0, target.agents);
     for (const agent of chosen) agent.load += 1;
     plans.push({ assignment, candidates, chosen });
     yield;
@@ -56,18 +59,18 @@ export function* planMoves(
   const moves = new Map<string, readonly Candidate[]>();
   for (const { assignment, candidates, chosen } of plans) {
     const { target, agents } = assignment;
-    const kept = chosen.length;
     while (chosen.length < Math.min(target.agents, candidates.size)) {
-      const agent = best(target, chosen, candidates, false)!;
+      const agent = best(assignment, chosen, candidates, false)!;
       agent.load += 1;
       chosen.push(agent);
     }
-    if (kept !== agents.length || kept !== chosen.length) moves.set(target.name, chosen);
+    const isSame = chosen.length === agents.length && chosen.every(({ row }) => agents.includes(row.name));
+    if (!isSame) moves.set(target.name, chosen);
     yield;
   }
   for (const { assignment, candidates, chosen } of plans) {
     const { target, mayMove } = assignment;
-    if (mayMove && !moves.has(target.name) && improve(target, chosen, candidates))
+    if (mayMove && !moves.has(target.name) && improve(assignment, chosen, candidates))
       moves.set(target.name, chosen);
     yield;
   }
@@ -80,11 +83,16 @@ function candidatesOf({ select, checks }: Target, all: readonly Candidate[]): Ma
 }
 
 /** Replaces one of `chosen` if that is better. Each replacement lowers the shared values or the sum of the squared loads, so they end. */
-function improve(target: Target, chosen: Candidate[], candidates: ReadonlyMap<string, Candidate>): boolean {
+function improve(
+  assignment: Assignment,
+  chosen: Candidate[],
+  candidates: ReadonlyMap<string, Candidate>,
+): boolean {
+  const { target, refusing } = assignment;
   for (const leaving of chosen.toSorted((a, b) => b.load - a.load)) {
     const others = chosen.filter((agent) => agent !== leaving);
-    const next = best(target, others, candidates, true);
-    if (next === undefined) continue;
+    const next = best(assignment, others, candidates, true);
+    if (next === undefined || refusing.has(next.row.name)) continue;
     const gain = sharing(target, leaving, others) - sharing(target, next, others);
     if (gain < 0 || (gain === 0 && leaving.load - next.load < 2)) continue;
     leaving.load -= 1;
@@ -97,7 +105,7 @@ function improve(target: Target, chosen: Candidate[], candidates: ReadonlyMap<st
 
 /** The candidate that shares its value of `spread` with the fewest of `chosen`, and of those the one with the fewest targets. */
 function best(
-  target: Target,
+  { target, agents, refusing }: Assignment,
   chosen: readonly Candidate[],
   candidates: ReadonlyMap<string, Candidate>,
   mustBeSettled: boolean,
@@ -109,7 +117,11 @@ function best(
     if ((mustBeSettled && !agent.isSettled) || chosen.includes(agent)) continue;
     // Ties are broken differently for each target. Otherwise the same agents would check together, and lose their majority together.
     const tieBreak = (fnvMix(agent.hash, targetHash) >>> 0) / 2 ** 32;
-    const rank = sharing(target, agent, chosen) * loadMax + agent.load + tieBreak;
+    const { name } = agent.row;
+    // Of those that refuse, the current ones stay: they report when that ends.
+    const rank = refusing.has(name)
+      ? refusingRank + Number(!agents.includes(name))
+      : sharing(target, agent, chosen) * loadMax + agent.load + tieBreak;
     if (rank < foundRank) [found, foundRank] = [agent, rank];
   }
   return found;
@@ -117,6 +129,7 @@ function best(
 
 /** More than the targets of one agent. */
 const loadMax = 1e6;
+const refusingRank = 1e9;
 
 /** How many of `others` have the same value of the key `spread`. Agents without that key count as one group. */
 function sharing({ spread }: Target, { row }: Candidate, others: readonly Candidate[]): number {

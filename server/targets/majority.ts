@@ -51,10 +51,11 @@ export function majorityOf(current: string, reported: readonly AgentResult[]): M
   return { status: severities[Math.min(highest, Math.max(lowest, now))]!, isTie, isChecked, isWaiting };
 }
 
-/** The output of the check: what the majority saw, and who saw what. */
+/** The output of the check: what the majority saw, and for a failure also who saw what. */
 export function outputOf(status: string, views: readonly AgentView[]): string {
   const agreeing = views.filter((view) => view.status === status);
   const { output = '' } = agreeing[0] ?? {};
+  if (status === 'passing') return output;
   const agents = views.length === 1 ? 'agent' : 'agents';
   return `${output.trimEnd()}\n${agreeing.length} of ${views.length} ${agents}: ${summaryOf(views)}`.trim();
 }

@@ -3,9 +3,11 @@
  * compares their results with the catalog: so the agents that remain after a failure never decide without their replacements.
  * While nothing changes, nothing is written.
  */
+
 import { isExpected } from '../../proto/errors.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
+import type { CheckRow } from '../../proto/schema/catalog.ts';
 import type { TargetStatus } from '../../proto/schema/rpc/applied.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
@@ -18,7 +20,7 @@ import { Reports } from './reports.ts';
 import { TargetStatuses } from './statuses.ts';
 
 const roundMs = 500;
-/** Between two rounds that reports cause. */
+/** Between two rounds that reports cause. After a long round it is longer, so that rounds take at most a quarter of the time. */
 const gatherMs = 50;
 /** An agent that has been available for this long takes its share of the targets of other agents. */
 const settleMs = 60_000;
@@ -54,11 +56,24 @@ export class TargetMonitor {
   /** Returns false if the agent has to send all its results. */
   receive(report: ParamsOf<'targets.report'>): boolean {
     const isAccepted = this.#reports.receive(report);
+    if (isAccepted) this.#noteRefusals(report);
     if (report.results.length > 0) {
       this.#hasNews = true;
       this.#changes.notify();
     }
     return isAccepted;
+  }
+
+  #noteRefusals({ node, results }: ParamsOf<'targets.report'>): void {
+    const { applied, agentTargets, catalog } = this.#leader.state();
+    for (const { target, revision, status } of results) {
+      const isCurrent =
+        agentTargets.get(node)?.has(target) && applied.targets.get(target)?.revision === revision;
+      if (!isCurrent || status === 'pending') continue;
+      const isRefused = ({ id }: CheckRow) =>
+        this.#reports.resultOf(node, target, id, revision)?.status === 'refused';
+      this.#reports.noteRefusal(target, revision, node, catalog.checksOf(target).some(isRefused));
+    }
   }
 
   heardOf(node: string): void {
@@ -84,8 +99,9 @@ export class TargetMonitor {
       } catch (error) {
         if (!isExpected(error)) throw error;
       }
-      if (!this.#hasNews) await this.#changes.wait(roundMs, signal);
-      if (this.#hasNews) await sleep(clock, gatherMs, signal);
+      const restMs = Math.min(roundMs, Math.max(gatherMs, 3 * (clock.nowMs() - lastMs)));
+      await sleep(clock, restMs, signal);
+      if (!this.#hasNews) await this.#changes.wait(roundMs - restMs, signal);
     }
   }
 
@@ -106,13 +122,19 @@ export class TargetMonitor {
     const available = this.#availableAgents();
     // The index of a row rises with its metadata and settings.
     const agents = available.map(({ row, isSettled }) => `${row.name} ${row.modifyIndex} ${isSettled}`);
-    const inputs = `${state().appliedIndex} ${agents}`;
+    const inputs = `${state().appliedIndex} ${this.#reports.refusalChanges} ${agents}`;
     if (inputs === this.#planned.inputs && this.#nowMs < this.#planned.againMs) return;
+    this.#reports.forgetRefusals(state().applied.targets, this.#availableSince);
     const assignments = await runSliced(clock, this.#assignments());
     const moves = await runSliced(clock, planMoves(assignments, available));
+    const wanted = new Map(assignments.map(({ target }) => [target.name, target.agents]));
     for (let at = 0; at < moves.length && !signal.aborted; at += movesMax) {
       const some = moves.slice(at, at + movesMax);
       const starting = some.flatMap(([, nodes]) => nodes).filter((node) => !state().agentTargets.has(node));
+      for (const [name, nodes] of some) {
+        const count = Math.min(state().targetAgents.get(name)?.length ?? 0, wanted.get(name)!);
+        if (nodes.length < count) this.#statuses.noteLoss(name, this.#nowMs);
+      }
       await propose({ kind: 'targets.assign', v: 1, moves: some });
       for (const node of starting) this.#reports.assigned(node);
     }
@@ -139,7 +161,8 @@ export class TargetMonitor {
       const target = parsedOrNull('targets', row);
       if (target === null) return;
       const agents = targetAgents.get(row.name) ?? [];
-      assignments.push({ target, agents, mayMove: !this.#statuses.isWaiting(row, target) });
+      const refusing = this.#reports.refusing(row.name, row.revision);
+      assignments.push({ target, agents, refusing, mayMove: !this.#statuses.isWaiting(row, target) });
     });
     return assignments;
   }

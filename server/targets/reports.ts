@@ -6,6 +6,9 @@ import { appliedMax, type TargetResult } from '../../proto/schema/rpc/applied.ts
 
 /** Agents report every 3 s. After this time without a report, the results of an agent are not fresh, and others take over. */
 const silentMsMax = 9_000;
+/** After this many agents have refused a target, no further ones are tried. */
+const refusalsMax = 12;
+const nobody: ReadonlySet<string> = new Set();
 
 interface Reporter {
   session: string;
@@ -18,6 +21,10 @@ interface Reporter {
 export class Reports {
   readonly #reporters = new Map<string, Reporter>();
   readonly #silent = new Set<string>();
+  /** The agents that have refused a check of each target, also after they were replaced. */
+  readonly #refusals = new Map<string, { readonly revision: number; readonly agents: Set<string> }>();
+  /** Rises with each change of `refusing`. */
+  refusalChanges = 0;
 
   /** Returns false if the report has only changes, and the earlier ones are missing. */
   receive({ node, session, sequence, isComplete, results }: ParamsOf<'targets.report'>): boolean {
@@ -32,6 +39,28 @@ export class Reports {
     for (const result of results) all.set(targetCheckId(result.target, result.check), result);
     this.#reporters.set(node, { session, sequence, silentMs: 0, results: all });
     return true;
+  }
+
+  /** Call it for a report of an agent that the target has now. `isRefusing`: for at least one of its checks. */
+  noteRefusal(target: string, revision: number, node: string, isRefusing: boolean): void {
+    const agents = new Set(this.refusing(target, revision));
+    if (agents.has(node) === isRefusing || (isRefusing && agents.size >= refusalsMax)) return;
+    if (!agents.delete(node)) agents.add(node);
+    this.#refusals.set(target, { revision, agents });
+    this.refusalChanges += 1;
+  }
+
+  refusing(target: string, revision: number): ReadonlySet<string> {
+    const known = this.#refusals.get(target);
+    return known?.revision === revision ? known.agents : nobody;
+  }
+
+  /** Forgets the refusals of targets that are gone, and of agents that are not available: they may return with other settings. */
+  forgetRefusals(targets: ReadonlyMap<string, unknown>, available: ReadonlyMap<string, unknown>): void {
+    for (const [target, { agents }] of this.#refusals) {
+      for (const node of agents) if (!available.has(node)) agents.delete(node);
+      if (agents.size === 0 || !targets.has(target)) this.#refusals.delete(target);
+    }
   }
 
   /** The agent reaches the leader, so it can have targets again. */

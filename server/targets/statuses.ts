@@ -1,5 +1,7 @@
 /** Compares the majority for each check of a target with the catalog, and finds what has lasted too long: a tie, or no result at all. */
+
 import { builtInChecks, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
+import type { CheckRow } from '../../proto/schema/catalog.ts';
 import type { Target } from '../../proto/schema/definitions/applied.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import type { AgentView, TargetStatus } from '../../proto/schema/rpc/applied.ts';
@@ -18,6 +20,8 @@ const cronIntervalMs = 60_000;
 /** Bounds of the time without any result. The lower one is for a takeover or a restart of the only agent. */
 const uncheckedMsMin = 15_000;
 const uncheckedMsMax = 60_000;
+/** An agent that was lost without a replacement counts as awaited for this time: its restart must not leave the others to decide. */
+const lostMs = 30_000;
 
 type Check = Pick<TargetUpdate, 'check' | 'status' | 'output'>;
 
@@ -26,6 +30,8 @@ export class TargetStatuses {
   readonly #reports: Reports;
   /** Since when a check has had a tie, or no agent, by `tie TARGET/CHECK` and `unchecked TARGET/CHECK`. Each round makes it anew. */
   #since = new Map<string, number>();
+  /** By target: how many agents it had before it lost some, and until when they are awaited. */
+  readonly #lost = new Map<string, { readonly agents: number; readonly untilMs: number }>();
 
   constructor(leader: Pick<LeaderContext, 'state' | 'gossip'>, reports: Reports) {
     this.#leader = leader;
@@ -34,6 +40,7 @@ export class TargetStatuses {
 
   /** Adds the changes of the catalog to `updates`. `rows` are all targets and cron jobs. */
   *compare(rows: readonly AppliedRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
+    for (const [name, { untilMs }] of this.#lost) if (untilMs <= nowMs) this.#lost.delete(name);
     const before = this.#since;
     const since = new Map<string, number>();
     const lastedMs = (key: string) => nowMs - since.set(key, before.get(key) ?? nowMs).get(key)!;
@@ -42,6 +49,12 @@ export class TargetStatuses {
       this.#compareName(row, updates);
     });
     this.#since = since;
+  }
+
+  /** Call it before the target gets fewer agents than it should have. */
+  noteLoss(name: string, nowMs: number): void {
+    const agents = Math.max(this.#agents({ name }).length, this.#lost.get(name)?.agents ?? 0);
+    this.#lost.set(name, { agents, untilMs: nowMs + lostMs });
   }
 
   isWaiting(row: AppliedRow, { checks }: Target): boolean {
@@ -71,12 +84,16 @@ export class TargetStatuses {
     const target = parsedOrNull('targets', row);
     const ties: string[] = [];
     let isDecided = true;
-    for (const { id, status: current } of this.#ownChecks(row)) {
+    for (const check of this.#ownChecks(row)) {
+      const { id, status: current } = check;
       const { status, isTie, isChecked, isWaiting } = this.#majority(row, id, current);
       isDecided &&= !isTie && !isWaiting;
       if (status !== current) {
         const views = this.#views(row, id);
         update({ check: id, status, output: outputOf(status, views) }, views);
+      } else if (isChecked && !isWaiting) {
+        const output = this.#newerOutput(row, check);
+        if (output !== check.output) update({ check: id, status, output }, null);
       }
       if (isChecked && !isTie) continue;
       const intervalMs = target?.checks.find(({ definition }) => definition.id === id)?.definition.intervalMs;
@@ -97,6 +114,19 @@ export class TargetStatuses {
       const output = ties.map((id) => tieText(id, this.#views(row, id))).join('\n');
       update({ check: disagreement.id, status: 'warning', output }, this.#views(row, ties[0]!));
     } else if (hasTie && isDecided) update({ check: disagreement.id, status: '', output: '' }, null);
+  }
+
+  /**
+   * The output is that of the last change of the status, unless it has become false: because the definition is another one, or the
+   * agents of a failing check see something else than it says. Otherwise each new response time would be a write.
+   */
+  #newerOutput(row: AppliedRow, { id, status, output, modifyIndex }: CheckRow): string {
+    const isOfOldDefinition = modifyIndex <= row.revision;
+    if (status === 'passing' && !isOfOldDefinition) return output;
+    const views = this.#views(row, id);
+    if (status === 'pending' || status === 'stale')
+      return output.includes(summaryOf(views)) ? output : tieText(id, views);
+    return output.endsWith(summaryOf(views)) && !isOfOldDefinition ? output : outputOf(status, views);
   }
 
   /** The servers refuse an agent that has the name of a target or cron job, and its own log would be the only sign of that. */
@@ -124,7 +154,7 @@ export class TargetStatuses {
       .filter(({ id }) => !isReservedCheckId(id));
   }
 
-  #agents({ name }: AppliedRow): readonly string[] {
+  #agents({ name }: Pick<AppliedRow, 'name'>): readonly string[] {
     return this.#leader.state().targetAgents.get(name) ?? [];
   }
 
@@ -132,6 +162,7 @@ export class TargetStatuses {
     const reported = this.#agents(row).map((node) =>
       this.#reports.resultOf(node, row.name, check, row.revision),
     );
+    while (reported.length < (this.#lost.get(row.name)?.agents ?? 0)) reported.push(undefined);
     return majorityOf(current, reported);
   }
 

@@ -1,9 +1,10 @@
 /** `rollcall cron-jobs [NAME]`: lists the cron jobs, or prints the URL of one. */
 import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { type Api, HttpError } from '../http-api.ts';
 import { unknownName } from '../names.ts';
 import { printTable } from '../output/table.ts';
-import { Exit, exitFailed, type Io } from '../terminal.ts';
+import type { Io } from '../terminal.ts';
 
 export function command(io: Io): Command {
   return withAgent(new Command())
@@ -12,35 +13,43 @@ export function command(io: Io): Command {
       'after',
       '\nThe path of a URL works at every agent. Only a token with operator:write sees it.',
     )
-    .action(async (name: string | undefined, options: SharedOptions) => {
-      const api = apiOf(options, io);
-      const all = await api.json('/v1/cron-jobs');
-      const jobs = all.filter(({ Name }) => name === undefined || Name === name);
-      if (name !== undefined && jobs.length === 0)
-        throw unknownName(
-          'cron job',
-          name,
-          all.map(({ Name }) => Name),
-        );
-      if (options.format === 'json') return printJson(io, jobs);
-      if (jobs.length === 0) return io.print('There are no cron jobs. Define them with `rollcall apply`.\n');
-      const urls = jobs.map(({ Path }) => (Path === '' ? '' : `${api.base}${Path}`));
-      if (name === undefined) {
-        const rows = jobs.map((job, at) => [
-          job.Name,
-          job.Status,
-          minuteOf(job.LastRun),
-          minuteOf(job.LateAfter),
-          urls[at]!,
-        ]);
-        return printTable(io, ['Job', 'Status', 'Last run', 'Late after', 'URL'], rows, {
-          optional: ['Late after', 'Last run'],
-        });
-      }
-      if (urls[0] === '')
-        throw new Exit(exitFailed, 'the URL of a cron job needs a token with operator:write');
-      await io.print(`${urls[0]}\n`);
-    });
+    .action((name: string | undefined, options: SharedOptions) =>
+      name === undefined ? list(options, io) : printUrl(name, options, io),
+    );
+}
+
+async function list(options: SharedOptions, io: Io): Promise<void> {
+  const api = apiOf(options, io);
+  const urls = await readUrls(api).catch((error: unknown) => {
+    if (error instanceof HttpError && error.status === 403) return new Map<string, string>();
+    throw error;
+  });
+  const jobs = (await api.json('/v1/cron-jobs')).map((job) => ({ ...job, URL: urls.get(job.Name) ?? '' }));
+  if (options.format === 'json') return printJson(io, jobs);
+  if (jobs.length === 0) return io.print('There are no cron jobs. Define them with `rollcall apply`.\n');
+  const rows = jobs.map((job) => [
+    job.Name,
+    job.Status,
+    minuteOf(job.LastRun),
+    minuteOf(job.LateAfter),
+    job.URL,
+  ]);
+  await printTable(io, ['Job', 'Status', 'Last run', 'Late after', 'URL'], rows, {
+    optional: ['Late after', 'Last run'],
+  });
+}
+
+async function printUrl(name: string, options: SharedOptions, io: Io): Promise<void> {
+  const urls = await readUrls(apiOf(options, io));
+  const url = urls.get(name);
+  if (url === undefined) throw unknownName('cron job', name, [...urls.keys()]);
+  await (options.format === 'json' ? printJson(io, { Name: name, URL: url }) : io.print(`${url}\n`));
+}
+
+/** By the name of the job. */
+async function readUrls(api: Api): Promise<Map<string, string>> {
+  const paths = await api.json('/v1/cron-jobs/paths');
+  return new Map(Object.entries(paths).map(([name, path]) => [name, api.base + path]));
 }
 
 /** `2026-12-24 22:00Z` */

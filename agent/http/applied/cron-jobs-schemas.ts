@@ -9,7 +9,6 @@ const job = z.object({
   Output: text,
   LastRun: text.describe("When a run last reported its end, or ''."),
   LateAfter: text.describe('The job is critical without a success until then.'),
-  Path: text.describe("Of its secret URL, at every agent; '' unless the token has `operator:write`."),
 });
 export type ApiCronJob = JsonOf<typeof job>;
 
@@ -21,6 +20,10 @@ const ping = {
 
 export const operations = {
   'GET /v1/cron-jobs': { summary: 'All cron jobs.', answer: z.array(job) },
+  'GET /v1/cron-jobs/paths': {
+    summary: 'The path of the secret URL of each job, by its name. It works at every agent.',
+    answer: z.record(text, text),
+  },
   'GET /v1/ping/{secret}': ping,
   'HEAD /v1/ping/{secret}': ping,
   'POST /v1/ping/{secret}': { ...ping, body: 'text/plain' },

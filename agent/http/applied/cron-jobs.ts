@@ -20,6 +20,8 @@ const pingRoute: Route<never> = {
 
 export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts'), {
   'GET /v1/cron-jobs': { access: { filtered: ['node:read'] }, handler: list },
+  // A route of its own, which the read-only listener does not serve.
+  'GET /v1/cron-jobs/paths': { access: 'operator:write', handler: paths },
   'GET /v1/ping/{secret}': pingRoute,
   'HEAD /v1/ping/{secret}': pingRoute,
   'POST /v1/ping/{secret}': pingRoute,
@@ -29,15 +31,22 @@ export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts')
 async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiCronJob[]>> {
   const { jobs } = await rpc.call('cron.list', {});
   return json(
-    jobs.map(({ name, status, output, dueMs, reportedMs, secret }) => ({
+    jobs.map(({ name, status, output, dueMs, reportedMs }) => ({
       Name: name,
       Status: status,
       Output: output,
       LastRun: isoTime(reportedMs),
       LateAfter: isoTime(dueMs),
-      Path: secret === '' ? '' : `/v1/ping/${secret}`,
     })),
   );
+}
+
+async function paths(
+  _request: ApiRequest,
+  { rpc }: RouteContext,
+): Promise<ApiResponse<Record<string, string>>> {
+  const { secrets } = await rpc.call('cron.secrets', {});
+  return json(Object.fromEntries(secrets.map(([name, secret]) => [name, `/v1/ping/${secret}`])));
 }
 
 async function ping(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {

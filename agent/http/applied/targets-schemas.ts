@@ -6,7 +6,7 @@ import type { JsonOf, Operations } from '../openapi/operation.ts';
 const agent = z.object({
   Node: text,
   Status: text.describe('As that of a check, or `refused` if the agent does not run it.'),
-  Output: text.describe('Of the run that caused this status.'),
+  Output: text.describe('Of its newest failure, or of the run that made it passing.'),
 });
 
 const target = z.object({

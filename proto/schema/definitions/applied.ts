@@ -171,6 +171,12 @@ function hasReference(text = ''): boolean {
 
 function buildFleetCheck({ select, ...raw }: Raw<'fleet_checks'>, parsing: Parsing): FleetCheck | null {
   const check = buildAppliedCheck({ affects_discovery: false, ...raw }, [], parsing);
+  if (raw.deregister_critical_service_after !== undefined && raw.affects_discovery !== true) {
+    parsing.refuse(
+      'deregister_critical_service_after',
+      'removes the service from discovery, so it needs affects_discovery: true',
+    );
+  }
   const selector = selectorOf(select, ['select'], parsing.refuse);
   return check && { ...check, name: check.definition.id, select: selector };
 }

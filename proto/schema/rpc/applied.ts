@@ -29,7 +29,7 @@ const targetResult = z.object({
   status: z.enum([...checkStatuses, 'refused']),
   /** False while the status comes from a first result, which has not reached the thresholds yet. */
   isConfirmed: z.boolean(),
-  /** Of the run that caused the status. */
+  /** Of the newest failure, or of the run that made it passing. */
   output: z.string().max(reportedLengthMax),
 });
 export type TargetResult = z.infer<typeof targetResult>;
@@ -76,8 +76,6 @@ export interface CronJobStatus {
   /** Unix milliseconds. The job is late without a success until `dueMs`. */
   readonly dueMs: number | null;
   readonly reportedMs: number | null;
-  /** '' unless the caller has `operator:write`. */
-  readonly secret: string;
 }
 
 export const appliedRpc = {
@@ -122,6 +120,8 @@ export const appliedRpc = {
   /** The targets that the token may read, sorted by name; all of them if `name` is ''. */
   'targets.list': call(z.object({ name: z.string() })).returns<{ targets: readonly TargetStatus[] }>(),
   'cron.list': call(noParams).returns<{ jobs: readonly CronJobStatus[] }>(),
+  /** The secret of each job, by its name. */
+  'cron.secrets': call(noParams).returns<{ secrets: ReadonlyArray<readonly [string, string]> }>(),
   /** `signal`: an exit code is its number. Rejects with NOT_FOUND for an unknown secret. */
   'cron.ping': call(
     z.object({

@@ -95,7 +95,12 @@ export function takenName(
   return null;
 }
 
-function putNode(change: AppliedChange, { kind, name, node }: PutDefinition, datacenter: string): void {
+/** Writes the node of a target or cron job. Checks that it already has keep their status. */
+export function putNode(
+  change: AppliedChange,
+  { kind, name, node }: Omit<PutDefinition, 'source'>,
+  datacenter: string,
+): void {
   if (node === undefined || kind === 'fleet_checks') return;
   const { catalog } = change;
   const { address, meta, checks } = node;

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { appliedKinds } from '../../../proto/schema/constants.ts';
-import type { AppliedKind } from '../../../proto/schema/definitions/applied.ts';
 import { type AppliedState, appliedRow, cronRun, setAgents, setCronRun } from '../applied-state.ts';
 import {
   applyCronDeadlines,
@@ -12,6 +11,7 @@ import {
   applyTargetAgents,
   applyTargetStatuses,
 } from '../commands/applied.ts';
+import { restoreApplied } from '../commands/applied-restore.ts';
 import { count, defineTable } from '../table.ts';
 
 export const appliedTable = defineTable({
@@ -50,28 +50,7 @@ export const appliedTable = defineTable({
       load: (state, row) => setCronRun(state, row.name, row),
     },
   },
-  /** The definitions of the snapshot replace the current ones, as their nodes do in the catalog. */
-  restore({ state, index }, saved) {
-    // An agent of this cluster may have the name of a saved target.
-    const hasNode = (kind: AppliedKind, name: string) =>
-      kind === 'fleet_checks' || state.catalog.node(name)?.appliedAs === kind;
-    for (const kind of appliedKinds) {
-      const rows = [...saved.applied[kind].values()].filter(({ name }) => hasNode(kind, name));
-      state.applied[kind] = new Map(rows.map((row) => [row.name, { ...row, revision: index }]));
-    }
-    if (state.appliedIndex > 0 || appliedKinds.some((kind) => state.applied[kind].size > 0)) {
-      state.appliedIndex = index;
-    }
-    for (const target of [...state.targetAgents.keys()]) {
-      if (!state.applied.targets.has(target)) setAgents(state, target, []);
-    }
-    for (const name of [...state.cronRuns.keys()]) setCronRun(state, name, null);
-    // The snapshot lacks the runs since then, so its deadlines would make every job late.
-    for (const run of saved.cronRuns.values()) {
-      if (hasNode('cron_jobs', run.name))
-        setCronRun(state, run.name, { ...run, dueMs: null, startedMs: null });
-    }
-  },
+  restore: restoreApplied,
   commands: {
     'applied.put': { level: 1, version: 1, apply: applyDefinitions },
     'applied.maintenance': { level: 1, version: 1, apply: applyMaintenance },

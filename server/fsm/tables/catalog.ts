@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import { checkRow, type NodeRow, nodeRow, serviceRow } from '../../../proto/schema/catalog.ts';
 import { Catalog } from '../../catalog/catalog.ts';
+import { isAppliedIn } from '../applied-state.ts';
 import type { Change } from '../change.ts';
 import { applyNodeAbsence } from '../commands/absences.ts';
 import { applyDeregister } from '../commands/catalog-deregister.ts';
@@ -76,12 +77,13 @@ export const catalogTable = defineTable({
 
 /**
  * Agents that the cluster knows keep their rows: gossip and their journals are newer than any snapshot, and an older journal
- * revision would write events twice. External nodes and agents that the cluster does not know are taken from the snapshot.
+ * revision would write events twice. External nodes and agents that the cluster does not know are taken from the snapshot. A target
+ * or cron job that both have keeps its status; the table `applied` gives it the saved definition.
  */
 function mergeCatalogs(change: Change, saved: Catalog): Catalog {
   const { catalog: present } = change;
   const catalog = new Catalog();
-  const staying = present.nodes().filter((row) => !row.external);
+  const staying = present.nodes().filter((row) => !row.external || isAppliedIn(saved, row));
   const kept = new Set(staying.map(({ name }) => name));
   for (const row of staying) copyNode(change, catalog, present, row);
   for (const row of saved.nodes()) {

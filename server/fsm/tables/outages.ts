@@ -4,7 +4,7 @@ import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 
-/** `datacenter NAME` or `tag NAME`. */
+/** `datacenter NAME`, `tag NAME`, `targets` or `cron jobs`. */
 export type OutageScope = string;
 
 const outage = z.object({

@@ -121,7 +121,7 @@ function* countNodes(catalog: Catalog, scope: OutageScope): Work<number> {
     if (node === undefined || node.state === 'left') return;
     const isMember = isTag
       ? catalog.servicesOf(each).some(({ tags }) => tags.includes(name))
-      : node.datacenter === name;
+      : scopeOfNode(node) === scope;
     if (isMember) total += 1;
   });
   yield;
@@ -157,7 +157,9 @@ function failuresOf(
   return failures;
 }
 
-const scopeOfNode = ({ datacenter }: NodeRow): OutageScope => `datacenter ${datacenter}`;
+/** Thousands of targets must not hide the loss of all hosts, and some targets that fail are no outage of the datacenter. */
+const scopeOfNode = ({ datacenter, appliedAs }: NodeRow): OutageScope =>
+  appliedAs?.replace('_', ' ') ?? `datacenter ${datacenter}`;
 const scopeOfTag = (tag: string): OutageScope => `tag ${tag}`;
 
 function isCritical({ status, type, id }: CheckRow): boolean {

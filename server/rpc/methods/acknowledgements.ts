@@ -25,7 +25,26 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       if (signature !== null && !isSigned(fsm.state.linkKey, body.incident, signature)) {
         throw new ExpectedError('BAD_REQUEST', 'This link is not valid.', { status: 403 });
       }
-      const isProblem = listOpenProblems(fsm.state, raftNode).some(
+      const open = listOpenProblems(fsm.state, raftNode);
+      // A target or cron job fails by its checks.
+      if (
+        body.incident === '' &&
+        body.check === '' &&
+        fsm.state.catalog.node(body.node)?.appliedAs !== undefined
+      ) {
+        const checks = open
+          .filter(({ node, ended }) => node === body.node && ended === null)
+          .map(({ check }) => check);
+        if (checks.length === 0)
+          throw new ExpectedError(
+            'BAD_REQUEST',
+            `There is nothing to acknowledge: ${body.node} has no problem`,
+          );
+        for (const check of checks)
+          await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body, check });
+        return {};
+      }
+      const isProblem = open.some(
         ({ id, node, check, ended }) =>
           ended === null &&
           (body.incident === ''

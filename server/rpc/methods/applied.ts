@@ -100,14 +100,22 @@ export const appliedMethods = defineMethods(appliedRpc, {
     handle: (_, { consensus, caller }) => {
       const { cronRuns, catalog } = consensus.fsm.state;
       const access = caller.access();
-      const showsSecrets = access.allows('operator:write');
       const runs = sortedEntries(cronRuns).filter(([name]) => access.allows('node:read', name));
-      const jobs = runs.map(([name, { dueMs, reportedMs, secret }]) => {
+      const jobs = runs.map(([name, { dueMs, reportedMs }]) => {
         const { status, output } = catalog.check(name, cronCheckId)!;
-        return { name, status, output, dueMs, reportedMs, secret: showsSecrets ? secret : '' };
+        return { name, status, output, dueMs, reportedMs };
       });
       return { jobs };
     },
+  },
+  'cron.secrets': {
+    access: 'operator:write',
+    ...leaderRead,
+    handle: (_, { consensus }) => ({
+      secrets: sortedEntries(consensus.fsm.state.cronRuns).map(
+        ([name, { secret }]) => [name, secret] as const,
+      ),
+    }),
   },
   // The secret is the credential, so that a job needs no token.
   'cron.ping': {

@@ -1,4 +1,7 @@
 import { expect, test } from 'vitest';
+import { encode } from '../../../proto/codec.ts';
+import { recordsIn } from '../../../server/fsm/restore-snapshot.ts';
+import { viewState } from '../../../server/fsm/snapshot.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 
 const home = { id: 'home', http: 'https://blog.example.com/', interval: '30s' };
@@ -68,6 +71,10 @@ test.each([
     { targets: [{ name: 'x', checks: [{ ...home, interval: 30 }] }] },
     'targets[0].checks.0.interval: needs a unit',
   ],
+  [
+    { fleet_checks: [{ ...home, service_id: 'web', deregister_critical_service_after: '1m' }] },
+    'needs affects_discovery: true',
+  ],
   [{ fleet_checks: Array.from({ length: 501 }, (_, n) => ({ ...home, id: `${n}` })) }, 'the limit is 500'],
 ])('an apply with an error stores nothing: %#', (definitions, message) => {
   const harness = withFailingBlog();
@@ -110,4 +117,26 @@ test('neither the catalog API nor an agent can change a target', () => {
     'NAME_TAKEN',
   ]);
   expect(harness.newEvents()).toEqual([]);
+});
+
+test('a restore brings back the definitions, and keeps the newer statuses, problems and URLs', () => {
+  const definitions = { targets: [blog], cron_jobs: [{ name: 'backup', every: '24h' }] };
+  const old = new FsmHarness();
+  old.define(definitions);
+  const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), 1));
+  const harness = withFailingBlog();
+  harness.define({ cron_jobs: [...definitions.cron_jobs, { name: 'later', every: '1h' }] });
+  const { secret } = harness.fsm.state.cronRuns.get('backup')!;
+  harness.commit({ kind: 'cron.ping', v: 1, secret, status: 'critical', output: 'failed', dueMs: 5 });
+  harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
+  harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
+  harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });
+  const { catalog, problems, cronRuns } = harness.fsm.state;
+  const rows = ['blog', 'backup', 'later'].flatMap((node) => catalog.checksOf(node));
+  expect(rows.map(({ node, id, status }) => `${node}/${id} ${status}`)).toEqual([
+    'blog/home critical',
+    'backup/run critical',
+  ]);
+  expect(rows.map(({ node, id }) => problems.get(node)!.get(id)!.ended)).toEqual([null, null]);
+  expect([...cronRuns.values()]).toMatchObject([{ name: 'backup', secret, dueMs: 5 }]);
 });

@@ -82,6 +82,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'applied.work': [ownNode, { ...member, meta: {}, digest: '' }],
   'cron.list': [validTokens, {}],
   'cron.ping': [anyone, { secret: 'x', signal: 'success', body: '' }],
+  'cron.secrets': [operators, {}],
   'targets.list': [validTokens, { name: '' }],
   'targets.report': [ownNode, { ...member, session: 's', sequence: 1, isComplete: true, results: [] }],
   'autopilot.config': [readers, {}],

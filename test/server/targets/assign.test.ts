@@ -25,10 +25,16 @@ function settle(
   assigned: Map<string, readonly string[]>,
   targets: readonly Target[],
   agents: readonly AvailableAgent[],
+  refusing: ReadonlySet<string> = new Set(),
 ): number {
   let starts = 0;
   for (let rounds = 0; rounds < 20; rounds++) {
-    const now = targets.map((target) => ({ target, agents: assigned.get(target.name) ?? [], mayMove: true }));
+    const now = targets.map((target) => ({
+      target,
+      agents: assigned.get(target.name) ?? [],
+      mayMove: true,
+      refusing,
+    }));
     const moves = runAtOnce(planMoves(now, agents));
     if (moves.length === 0) return starts;
     for (const [name, next] of moves) {
@@ -97,4 +103,11 @@ test('only selected agents that allow all checks get a target', () => {
     agent('on', allowing(true)),
   ]);
   expect(assigned.get('t0')).toEqual(['on']);
+});
+
+test('an agent that refuses a target is replaced while there are others, and stays if there are none', () => {
+  const [assigned, targets, agents] = [new Map([['t0', ['a0', 'a1', 'a2']]]), targetsOf(1), agentsOf(5)];
+  settle(assigned, targets, agents, new Set(['a0', 'a1']));
+  expect(assigned.get('t0')!.toSorted()).toEqual(['a2', 'a3', 'a4']);
+  expect(settle(assigned, targets, agents, new Set(['a0', 'a1', 'a2', 'a3', 'a4']))).toBe(0);
 });

@@ -121,6 +121,49 @@ test('a tie keeps the status, and is a problem from three intervals on until it 
   expect(notified()).toEqual(['firing _agent_disagreement', 'resolved _agent_disagreement']);
 });
 
+test('the dissenting one of two agents does not decide while the other restarts, but does if that stays away', async () => {
+  const { system, checkers, statuses, wait } = await withPrinter(onClients(), {}, { agents: 2 });
+  const [dissenting, other] = checkers() as [SystemHost, SystemHost];
+  system.devices.blocked.add(dissenting);
+  await wait(30_000);
+  other.stop();
+  await wait(15_000);
+  other.start();
+  await wait(40_000);
+  expect(statuses()).toEqual(['pending', 'passing']);
+  other.end('kill');
+  await wait(45_000);
+  expect(statuses()).toEqual(['pending', 'passing', 'critical']);
+  const ends = system.receivers.arrivals.flatMap(({ notification: { kind, alerts } }) =>
+    kind === 'resolved' ? alerts : [],
+  );
+  // With `passing`, it would read "Recovered".
+  expect(new Set(ends.filter(({ node }) => node === 'printer').map(({ status }) => status))).toEqual(
+    new Set(['']),
+  );
+});
+
+test('the output of a failing target follows its agents and its definition, without another event', async () => {
+  const { system, statuses, wait } = await withPrinter({});
+  const output = async () => {
+    const { rows } = await callLeader(system, 'catalog.query', {
+      query: { of: 'all' },
+      mode: 'default',
+      maxStaleMs: null,
+    });
+    return rows.checks.find(({ node }) => node === 'printer')!.output;
+  };
+  system.devices.set('printer', false);
+  await wait(15_000);
+  expect(await output()).toMatch(/printer:9100.*\n3 of 3 agents/);
+  await apply(system, {
+    targets: [{ name: 'printer', checks: [{ id: 'port', tcp: 'printer:631', interval: '5s' }] }],
+  });
+  await wait(10_000);
+  expect(await output()).toMatch(/printer:631.*\n3 of 3 agents/);
+  expect(statuses()).toEqual(['pending', 'passing', 'critical']);
+});
+
 test('a restart of the only possible agent changes nothing; without it the status is unknown, which is notified', async () => {
   const { system, statuses, notified, wait } = await withPrinter(onClients(), {}, { agents: 1 });
   const [host] = system.clients as [SystemHost];

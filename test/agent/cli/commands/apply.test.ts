@@ -111,6 +111,8 @@ test('one agent checks a target, which has evidence, measured values and mainten
     'X-Consul-Token': secret,
   });
   expect(values.json<{ Values: unknown[] }>().Values).toHaveLength(1);
+  expect((await run('ack', 'blog')).code).toBe(0);
+  await outputOf('events', '--kind', 'incident.acknowledged').toContain('blog/home');
   await run('maint', '--enable', '--node', 'blog', '--reason', 'moving');
   await outputOf('events', '--node', 'blog').toMatch(/maintenance\.started .* moving/);
   expect((await harness.request('GET', '/v1/targets')).json()).toEqual([]);

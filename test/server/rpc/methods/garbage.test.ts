@@ -27,6 +27,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'bootstrap.status',
     'applied.list',
     'cron.list',
+    'cron.secrets',
     'cursor.list',
     'server.health',
     'autopilot.config',
