@@ -22,6 +22,7 @@ const longRounds = [
   'demo',
   'live-output',
   'documents',
+  'enrollment',
   'raft/kill-loop',
   'notifications',
   'problems',

@@ -15,7 +15,12 @@ import { gossipLeave, startCluster, startRetryJoin } from './start/cluster.ts';
 import { type AgentContext, type AgentOptions, agentContext } from './start/context.ts';
 import { openLocal, startChecks } from './start/local.ts';
 import { makeReloader } from './start/reload.ts';
-import { announceRetirement, connectToServers, type ServerConnection } from './start/server-connection.ts';
+import {
+  announceRetirement,
+  connectToServers,
+  type ServerConnection,
+  startRenewal,
+} from './start/server-connection.ts';
 import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
 
@@ -90,5 +95,6 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   watches.configure(current.config.watches);
   startChecks(context, local);
   startRetryJoin(context, cluster);
+  startRenewal(context, parts);
   return agent;
 }

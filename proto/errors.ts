@@ -21,6 +21,7 @@ const errors = {
   NOT_FOUND: { status: 404, text: 'not found' },
   NAME_TAKEN: { status: 500, text: 'the node name is in use by another agent' },
   NODE_ID_IN_USE: { status: 500, text: 'another running agent has the same node id' },
+  NODE_REMOVED: { status: 500, text: 'the node was removed, and its certificate is revoked' },
   FOREIGN_CLUSTER: { status: 500, text: 'the other side belongs to another cluster' },
   PROTOCOL: { status: 500, text: 'the other side does not speak our protocol' },
   OFFSET_TRIMMED: { status: 410, text: 'the log no longer holds this offset' },

@@ -21,6 +21,7 @@ import { Consensus, type ConsensusFolders, type ConsensusLimits } from './consen
 import { ForwardToLeader } from './consensus/forward-to-leader.ts';
 import { isRecovering } from './consensus/recover-quorum.ts';
 import { transferLeadership } from './consensus/transfer-leadership.ts';
+import type { Authority } from './enrollment/authority.ts';
 import { backfillEvents } from './events/backfill.ts';
 import type { Applied, Fsm } from './fsm/fsm.ts';
 import { type GossipView, memberWithId } from './gossip-view.ts';
@@ -64,6 +65,8 @@ export interface ServerPorts {
   readonly transport: (host: TransportHost) => ServerTransport;
   /** Default: no notifications. */
   readonly notify?: NotifyPorts;
+  /** Default: this server enrolls no hosts. */
+  readonly authority?: Authority | undefined;
   /** Runs the function at the end of this turn of the event loop, like `setImmediate`. */
   defer(run: () => void): void;
   /** Called when the server cannot continue: the agent should log the error and stop. */
@@ -118,6 +121,8 @@ export class Server {
       datacenter: config.datacenter,
       leaderPeriods: this.#leaderPeriods,
       clock,
+      random: ports.random,
+      authority: ports.authority ?? null,
       leader,
       consensus,
       leaderTasks: () => this.#leaderTasks,
@@ -338,6 +343,7 @@ export class Server {
         logger,
         notify: this.#ports.notify ?? noNotifications,
         commandLevel: this.#commandLevel,
+        initialEnrollment: this.#ports.authority?.initial ?? undefined,
         rpc,
         probeSelf: (params) => monitor.probe(params),
         localRpc: this.localRpc(),

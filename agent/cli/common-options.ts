@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '../../proto/errors.ts';
 import { parseDuration } from '../../proto/text/duration.ts';
-import { Api, defaultHttpAddress } from './http-api.ts';
+import { findLocalToken, type LocalToken } from './enrollment/local-tokens.ts';
+import { Api, baseUrl, defaultHttpAddress } from './http-api.ts';
 import { Exit, exitUsage, type Io } from './terminal.ts';
 
 export type Format = 'table' | 'json';
@@ -67,7 +68,8 @@ export function variable({ env }: Io, name: string): string {
   return env[`ROLLCALL_${name}`] || env[`CONSUL_${name}`] || '';
 }
 
-export function apiOf(options: AgentOptions, io: Io): Api {
+/** Without a token in the options or the environment, it uses `localToken` of an enrolled host, if this user may read it. */
+export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'admin'): Api {
   const tls = {
     caFile: options.caFile ?? variable(io, 'CACERT'),
     certFile: options.clientCert ?? variable(io, 'CLIENT_CERT'),
@@ -77,11 +79,12 @@ export function apiOf(options: AgentOptions, io: Io): Api {
   };
   const address = options.httpAddr ?? (variable(io, 'HTTP_ADDR') || defaultHttpAddress);
   const usesTls = !['', ...falseWords].includes(variable(io, 'HTTP_SSL').toLowerCase());
-  return new Api(usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address, {
+  const url = usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address;
+  return new Api(url, {
     tls,
     signal: io.signal,
     progress: io.progress,
-    token: tokenOf(options, io),
+    token: tokenOf(options, io) || findLocalToken(localToken, baseUrl(url), io),
   });
 }
 

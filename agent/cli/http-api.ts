@@ -165,7 +165,7 @@ export function pathSegment(text: string): string {
 }
 
 /** Also accepts the address of the web page. */
-function baseUrl(address: string): string {
+export function baseUrl(address: string): string {
   const [, scheme = 'http', plain = ''] = /^(?:(https?):\/\/)?(.*?)(?:\/ui\b.*|\/*)$/i.exec(address) ?? [];
   const isTls = scheme.toLowerCase() === 'https';
   try {

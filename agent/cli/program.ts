@@ -10,6 +10,9 @@ import { Exit, exitFailed, exitUsage, type Io, OutputClosedError } from './termi
 
 const commands: Readonly<Record<string, readonly [summary: string, load: () => Promise<CommandModule>]>> = {
   agent: ['Run an agent.', () => import('./commands/agent.ts')],
+  init: ['Set up the first server of a secure cluster.', () => import('./commands/init.ts')],
+  enroll: ['Set up this host with a join token.', () => import('./commands/enroll.ts')],
+  'join-token': ['Manage the tokens with which hosts enroll.', () => import('./commands/join-token.ts')],
   members: ['List the members of the cluster.', () => import('./commands/members.ts')],
   problems: ['List what is wrong, and who was notified.', () => import('./commands/problems.ts')],
   checks: ['List checks and their status.', () => import('./commands/checks.ts')],

@@ -29,6 +29,8 @@ export interface LoadRequest {
   /** Files and folders; later ones override earlier ones. */
   readonly paths: readonly string[];
   readonly flags: AgentFlags;
+  /** Settings of a command that have no flag of the agent; they have the highest precedence. */
+  readonly extra?: SourceObject | undefined;
   /** True to validate only a part of a configuration; the result then has no `config`. */
   readonly partial?: boolean;
 }
@@ -57,8 +59,8 @@ export async function loadConfig(request: LoadRequest, host: HostFacts = thisHos
   const complete = request.partial !== true && readable && parsed.length === files.length;
   const references = { env: host.env, complete };
   const filled = await Promise.all(parsed.map((file) => resolveRefs(file, isSetting, references, problems)));
-  const given = [...filled, flagLayer(request.flags)].map((layer) =>
-    resolveAddressTemplates(layer, { host, complete }, problems),
+  const given = [...filled, flagLayer(request.flags), ...(request.extra ? [request.extra] : [])].map(
+    (layer) => resolveAddressTemplates(layer, { host, complete }, problems),
   );
   const right = given.map((layer) => validateSettings(layer, problems));
   const base = [defaultLayer(), hostLayer(host), ...(dev ? [devLayer()] : [])];

@@ -8,6 +8,7 @@ import { defaultPlace } from './defaults.ts';
 import type { Problems } from './problems.ts';
 import { checkAcl } from './settings/acl.ts';
 import { chooseAdvertise } from './settings/advertise.ts';
+import { checkEnrollment } from './settings/enrollment.ts';
 import { checkGossipTiming } from './settings/gossip-timing.ts';
 import { checkNotify } from './settings/notify.ts';
 import { checkHttps, checkTls } from './settings/tls.ts';
@@ -52,6 +53,7 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
   if (context.complete) {
     checkTls(tree, read(tree, ['server']) === true, problems);
     checkHttps(tree, problems);
+    checkEnrollment(tree, problems);
     checkUnusedKeys(tree, problems);
   }
   checkNotify(tree, context, problems);

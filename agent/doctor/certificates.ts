@@ -4,6 +4,7 @@ import { messageOf } from '../../proto/errors.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
 import type { AgentConfig, HttpsConfig } from '../config/agent-config.ts';
 import { readCertificates } from '../config/sources/certificate-files.ts';
+import { enrollAgain, usedPart, validityOf } from '../enrollment/renewal.ts';
 import { critical, passing, type Result, skipped, warning } from './finding.ts';
 
 const dayMs = 86_400_000;
@@ -15,7 +16,7 @@ export async function examineCertificates(config: AgentConfig): Promise<readonly
   const unverified = unverifiedServers(config);
   const results = [
     ...(unverified === null ? [] : [warning(unverified.message, unverified.advice)]),
-    ...(tls === null ? [] : await examineFiles(tls, true)),
+    ...(tls === null ? [] : await examineFiles(tls, true, config.enrollment !== null)),
     // The CA of HTTPS verifies clients. A public CA may have signed the certificate.
     ...(https === null ? [] : await examineFiles(https, false)),
   ];
@@ -24,9 +25,10 @@ export async function examineCertificates(config: AgentConfig): Promise<readonly
   return distinct.length === 0 ? [skipped('TLS is not configured.')] : distinct;
 }
 
-async function examineFiles(files: HttpsConfig, needsCa: boolean): Promise<Result[]> {
+async function examineFiles(files: HttpsConfig, needsCa: boolean, isEnrolled = false): Promise<Result[]> {
   const read = await readCertificates(files).catch(messageOf);
-  if (typeof read === 'string') return [critical(`${read}.`, replace)];
+  if (typeof read === 'string')
+    return [critical(`${read}.`, isEnrolled ? `If the clock is right, ${enrollAgain}.` : replace)];
   const [chain, authorities] = [parseAll(read.cert), parseAll(read.ca)];
   const caName = files.caFile || files.caPath;
   const issuer = authorities.find((ca) =>
@@ -35,7 +37,7 @@ async function examineFiles(files: HttpsConfig, needsCa: boolean): Promise<Resul
   const [own] = chain;
   const ca = issuer ?? authorities[0];
   return [
-    ...(own === undefined ? [] : [validity(files.certFile, own)]),
+    ...(own === undefined ? [] : [(isEnrolled ? renewal : validity)(files.certFile, own)]),
     ...(ca === undefined ? [] : [validity(caName, ca)]),
     ...(needsCa && own && ca && !issuer
       ? [critical(`${files.certFile} is not signed by ${caName}.`, replace)]
@@ -46,6 +48,16 @@ async function examineFiles(files: HttpsConfig, needsCa: boolean): Promise<Resul
 function parseAll(pem: string): X509Certificate[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   return blocks.map((block) => new X509Certificate(block));
+}
+
+/** The agent renews it after a third of its lifetime. */
+function renewal(path: string, certificate: X509Certificate): Result {
+  const period = validityOf(certificate.toString());
+  if (period.fromMs > Date.now()) return validity(path, certificate);
+  if (usedPart(period, Date.now()) < 1 / 2)
+    return passing(`${path} is valid until ${certificate.validTo}, and is renewed automatically.`);
+  const advice = 'The agent must run and reach a server. Its check _agent_certificate has the reason.';
+  return warning(`${path} expires on ${certificate.validTo} and was not renewed yet.`, advice);
 }
 
 function validity(path: string, { validFrom, validTo }: X509Certificate): Result {

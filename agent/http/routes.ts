@@ -21,6 +21,7 @@ import { operatorRoutes } from './consul/operator.ts';
 import { queryRoutes } from './consul/serf-query.ts';
 import { snapshotRoutes } from './consul/snapshot.ts';
 import { statusRoutes } from './consul/status.ts';
+import { joinTokenRoutes } from './enrollment/join-tokens.ts';
 import { cursorRoutes } from './events/cursors.ts';
 import { eventRoutes } from './events/event-routes.ts';
 import { historyRoutes } from './events/history.ts';
@@ -42,6 +43,7 @@ import { statusPageRoutes } from './ui/status-page.ts';
 export const allRoutes = {
   ...rootRoutes,
   ...aclRoutes,
+  ...joinTokenRoutes,
   ...agentRoutes,
   ...agentCheckRoutes,
   ...agentServiceRoutes,

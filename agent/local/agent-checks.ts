@@ -6,6 +6,7 @@ import type { LocalCheck } from './types.ts';
 
 /** The output of each check when it passes. With `afterMs` it passes by itself, this long after the last report. */
 const recoveries = {
+  certificate: { output: 'The certificate was renewed.', afterMs: null },
   config: { output: 'The configuration files are valid.', afterMs: null },
   data: {
     output: 'No further data was lost for an hour. Earlier losses were not restored.',

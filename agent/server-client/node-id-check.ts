@@ -42,6 +42,8 @@ export interface NodeIdCheckPorts {
   onInUse(holder: NodeIdHolder): void;
   /** An agent with a copy of the node id was started and gives it up. Called once for each. */
   onCopy(copy: NodeIdClaim): void;
+  /** A server has refused the certificate of this agent with NODE_REMOVED. */
+  onRemoved?(error: Error): void;
 }
 
 export class NodeIdCheck {
@@ -204,6 +206,7 @@ export class NodeIdCheck {
       }
     } catch (error) {
       if (!isExpected(error) || error.code === 'NODE_ID_IN_USE') throw error;
+      if (error.code === 'NODE_REMOVED') this.#ports.onRemoved?.(error);
       return false;
     }
   }

@@ -39,6 +39,7 @@ export class OwnNodeId {
   readonly #ports: OwnNodeIdPorts;
   #membership: Membership | null = null;
   #copyListener = () => {};
+  #removed: Error | null = null;
 
   constructor(ports: OwnNodeIdPorts) {
     const { config, folder, clock, random, network, logger } = ports;
@@ -67,16 +68,21 @@ export class OwnNodeId {
       isServer: config.server,
       address: config.advertise.host,
       onInUse: (holder) => ports.onInUse(inUse(holder)),
+      onRemoved: (error) => {
+        this.#removed = error;
+      },
       onCopy: (copy) => this.#onCopy(copy),
     });
   }
 
-  /** Before gossip announces this agent. Rejects with NODE_ID_IN_USE. */
+  /** Before gossip announces this agent. Rejects with NODE_ID_IN_USE or NODE_REMOVED. */
   async checkAtStart(): Promise<void> {
     // The gossip port is closed meanwhile. Members know this host already, and would declare it failed if a server is slow.
     if (this.#ports.folder.hasNewId) return;
     // Each server asks the others, so one is enough for a client agent.
     await this.check.askServers(this.#addresses(), this.#ports.config.server ? undefined : 1);
+    // Gossip would bring the node back into the catalog.
+    if (this.#removed !== null) throw this.#removed;
   }
 
   /** See `ServerContext.confirmId`. */

@@ -9,6 +9,7 @@ import type { DataFolder } from '../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { CurrentConfig } from '../config/reload/current-config.ts';
 import type { startDns } from '../dns/server.ts';
+import type { OwnCertificate } from '../enrollment/renewal.ts';
 import type { startGossip } from '../gossip-runtime/gossip-client.ts';
 import type { HttpsOptions } from '../http/https.ts';
 import type { startHttp } from '../http/server.ts';
@@ -45,6 +46,8 @@ export interface AgentOptions {
   readonly startServer: StartServer | null;
   /** Gossip keys in base64, the primary key first. */
   readonly keys: readonly string[];
+  /** Default: the host is not enrolled, and nothing is renewed. */
+  readonly certificate?: OwnCertificate | undefined;
   /** Reads the configuration again; rejects with all its errors. */
   readonly readConfig: () => Promise<AgentConfig>;
   /** A text that changes with the files of the configuration. */

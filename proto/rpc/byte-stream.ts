@@ -13,12 +13,23 @@ export interface ByteStreamEvents {
   onClose(error?: Error): void;
 }
 
+/** The certificate of the other side, which has proved that it has the private key. */
+export interface PeerCertificate {
+  /** SubjectPublicKeyInfo in base64. */
+  readonly publicKey: string;
+  readonly isP256: boolean;
+  /** The node name in a certificate from enrollment; null in any other. */
+  readonly enrolledAs: string | null;
+}
+
 export interface ByteStream {
   readonly remote: Endpoint;
   /** Written bytes that were not passed to the kernel yet. */
   readonly bufferedBytes: number;
   /** False if the current TLS settings require a server's certificate from servers, and the other side showed none. Default: true. */
   mayBeServer?(): boolean;
+  /** Null or missing if the other side showed none. */
+  certificate?(): PeerCertificate | null;
   /** Starts the delivery of events. A later call replaces the receiver. */
   receive(events: ByteStreamEvents): void;
   /** Never blocks. Does nothing after the stream was closed. */
@@ -42,10 +53,11 @@ export type OnRejected = (remote: Endpoint, error: HandshakeError) => void;
 export interface StreamNetwork {
   /** Rejects with CONNECTION_LOST when the connection fails; `signal` cancels it. */
   dial(to: Endpoint, signal?: AbortSignal): Promise<ByteStream>;
-  /** Rejects with a Node.js error (`EADDRINUSE`, `EADDRNOTAVAIL` …). */
+  /** Rejects with a Node.js error (`EADDRINUSE`, `EADDRNOTAVAIL` …). `onEnrollment` gets the streams of hosts that enroll, which are not verified. */
   listen(
     at: Endpoint,
     onStream: (stream: ByteStream) => void,
     onRejected?: OnRejected,
+    onEnrollment?: (stream: ByteStream) => void,
   ): Promise<StreamServer>;
 }

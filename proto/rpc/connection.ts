@@ -37,6 +37,7 @@ import { encodeFrame, type Frame, type FrameKind, type FrameReader, frameBytesMa
 import {
   checkRole,
   foreignCluster,
+  type HandshakeHost,
   type HandshakeResult,
   isShortText,
   type Side,
@@ -48,7 +49,7 @@ import { EncodedPiece, joinPieces, LargeAnswer } from './large-answer.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
-export interface ConnectionHost {
+export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate'> {
   readonly clock: Clock;
   readonly handlers: Handlers;
   /** Runs a function after the current event was handled: `process.nextTick`, or `queueMicrotask` in virtual time. */
@@ -252,8 +253,8 @@ export class RpcConnection implements Rpc {
   #drain(): void {
     this.#keepalive.received();
     try {
-      // A reload may have turned on the verification of servers.
-      checkRole(this.#peer, this.#stream);
+      // A reload may have turned on the verification of servers, or the node may have been removed.
+      checkRole(this.#peer, this.#stream, this.#host);
       for (let frame = this.#nextFrame(); frame !== undefined; frame = this.#nextFrame())
         this.#dispatch(frame);
     } catch (error) {

@@ -3,7 +3,13 @@ import net from 'node:net';
 import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
 import { openFilesMax } from '../open-files.ts';
-import type { ByteStream, ByteStreamEvents, StreamNetwork, StreamServer } from './byte-stream.ts';
+import type {
+  ByteStream,
+  ByteStreamEvents,
+  PeerCertificate,
+  StreamNetwork,
+  StreamServer,
+} from './byte-stream.ts';
 
 /** Time for the other side to close after this side did. */
 const lingerMs = 1_000;
@@ -64,12 +70,18 @@ export function listenTcp(at: Endpoint, onSocket: (socket: net.Socket) => void):
 export class SocketStream implements ByteStream {
   readonly remote: Endpoint;
   readonly mayBeServer: () => boolean;
+  readonly certificate: () => PeerCertificate | null;
   readonly #socket: net.Socket;
   #events: ByteStreamEvents | undefined;
   #closed: { readonly error: Error | undefined } | undefined;
   #error: Error | undefined;
 
-  constructor(socket: net.Socket, mayBeServer = () => true) {
+  constructor(
+    socket: net.Socket,
+    mayBeServer = () => true,
+    certificate = (): PeerCertificate | null => null,
+  ) {
+    this.certificate = certificate;
     this.mayBeServer = mayBeServer;
     this.#socket = socket;
     this.remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };

@@ -2,13 +2,15 @@
  * RPC over TLS with certificates on both sides. It is another `StreamNetwork`, so the RPC code above does not change. The first
  * byte distinguishes TLS from plain RPC. While `verifyIncoming` is off both are accepted, so that a cluster can be moved to TLS
  * one agent at a time. Certificates are read for each connection: a reload affects new connections. It closes only
- * those of servers that the new settings would not accept as servers.
+ * those of servers that the new settings would not accept as servers. A third first byte is that of hosts that enroll.
  */
+import { X509Certificate } from 'node:crypto';
 import type net from 'node:net';
 import tls from 'node:tls';
+import { enrollmentByte } from '../enrollment/exchange.ts';
 import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
-import type { ByteStream, OnRejected, StreamNetwork } from './byte-stream.ts';
+import type { ByteStream, OnRejected, PeerCertificate, StreamNetwork } from './byte-stream.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
 import { dialTcp, listenTcp, SocketStream } from './tcp.ts';
 
@@ -44,6 +46,34 @@ export function serverNameOf(datacenter: string, domain = 'rollcall'): string {
   return `server.${datacenter}.${domain}`;
 }
 
+/** The organizational unit in certificates from enrollment, whose common name is the node name. */
+export const enrolledUnit = 'enrolled node';
+
+/** Parses the certificate at the first call. */
+function certificateOf(socket: net.Socket): () => PeerCertificate | null {
+  const { raw, subject } = (socket instanceof tls.TLSSocket && socket.getPeerCertificate()) || {};
+  let parsed: PeerCertificate | undefined;
+  return () => {
+    if (raw === undefined) return null;
+    try {
+      parsed ??= describeCertificate(raw, subject?.OU === enrolledUnit ? String(subject.CN) : null);
+    } catch {
+      // Node.js cannot export every kind of key. No enrolled host has such a key.
+      return null;
+    }
+    return parsed;
+  };
+}
+
+function describeCertificate(raw: Buffer, enrolledAs: string | null): PeerCertificate {
+  const { publicKey } = new X509Certificate(raw);
+  return {
+    publicKey: publicKey.export({ type: 'spki', format: 'der' }).toString('base64'),
+    isP256: publicKey.asymmetricKeyDetails?.namedCurve === 'prime256v1',
+    enrolledAs,
+  };
+}
+
 /** As `tls.checkServerIdentity`, but for several names of which one must match. */
 function checkServerNames(names: readonly string[], certificate: tls.PeerCertificate): Error | undefined {
   const wrong = names.map((name) => tls.checkServerIdentity(name, certificate));
@@ -63,12 +93,13 @@ function versionsOf({ minVersion, ciphers }: TlsMaterial): tls.SecureContextOpti
 export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
   const streamOf = (socket: net.Socket, direction: 'incoming' | 'outgoing'): ByteStream => {
     const isVerified = hasServerCertificate(socket, material());
-    return new SocketStream(socket, () => {
+    const mayBeServer = () => {
       const rules = material();
       if (isVerified || rules === null || !rules.verifyServerHostname) return true;
       // While a cluster moves to TLS, other servers still call without a certificate.
       return !(direction === 'incoming' ? rules.verifyIncoming : rules.verifyOutgoing);
-    });
+    };
+    return new SocketStream(socket, mayBeServer, certificateOf(socket));
   };
   return {
     async dial(to, signal) {
@@ -77,9 +108,14 @@ export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
       if (rules === null || !rules.verifyOutgoing) return streamOf(socket, 'outgoing');
       return streamOf(await secure(socket, to, rules, signal), 'outgoing');
     },
-    listen(at, onStream, onRejected = () => {}) {
+    listen(at, onStream, onRejected = () => {}, onEnrollment) {
       const onSocket = (socket: net.Socket) => onStream(streamOf(socket, 'incoming'));
-      const listener = new TlsListener(onSocket, onRejected);
+      const listener = new TlsListener(
+        onSocket,
+        onRejected,
+        onEnrollment &&
+          ((socket) => onEnrollment(new SocketStream(socket, () => false, certificateOf(socket)))),
+      );
       return listenTcp(at, (socket) => {
         const rules = material();
         if (rules === null) onSocket(socket);
@@ -122,14 +158,18 @@ function secure(
   });
 }
 
+type OnSocket = (socket: net.Socket) => void;
+
 /** Distinguishes TLS from plain RPC by the first byte of each connection. */
 class TlsListener {
-  readonly #onSocket: (socket: net.Socket) => void;
+  readonly #onSocket: OnSocket;
   readonly #onRejected: OnRejected;
-  /** The TLS server for the current rules. It does not listen itself; it gets the accepted sockets. */
-  #tls: { readonly rules: TlsMaterial; readonly server: tls.Server } | undefined;
+  readonly #onEnrollment: OnSocket | undefined;
+  /** The TLS servers for the current rules. They do not listen themselves; they get the accepted sockets. */
+  #tls: { readonly rules: TlsMaterial; rpc?: tls.Server; enrollment?: tls.Server } | undefined;
 
-  constructor(onSocket: (socket: net.Socket) => void, onRejected: OnRejected) {
+  constructor(onSocket: OnSocket, onRejected: OnRejected, onEnrollment: OnSocket | undefined) {
+    this.#onEnrollment = onEnrollment;
     this.#onSocket = onSocket;
     this.#onRejected = onRejected;
   }
@@ -161,29 +201,37 @@ class TlsListener {
       socket.setTimeout(0);
       socket.removeAllListeners();
       socket.pause();
-      socket.unshift(chunk);
-      if (chunk[0] === tlsHandshakeByte) this.#serverFor(rules).emit('connection', socket);
+      const isEnrollment = chunk[0] === enrollmentByte;
+      socket.unshift(isEnrollment ? chunk.subarray(1) : chunk);
+      if (this.#tls?.rules !== rules) this.#tls = { rules };
+      if (chunk[0] === tlsHandshakeByte) {
+        this.#tls.rpc ??= this.#createServer(rules, rules.verifyIncoming, this.#onSocket);
+        this.#tls.rpc.emit('connection', socket);
+      } else if (isEnrollment && this.#onEnrollment !== undefined) {
+        this.#tls.enrollment ??= this.#createServer(rules, false, this.#onEnrollment);
+        this.#tls.enrollment.emit('connection', socket);
+      } else if (isEnrollment) reject(new HandshakeError('tls', 'PROTOCOL', 'this server enrolls no hosts'));
       else if (!rules.verifyIncoming) this.#onSocket(socket);
       else reject(new HandshakeError('tls', 'PROTOCOL', 'received plain RPC, but TLS is required'));
     });
   }
 
-  #serverFor(rules: TlsMaterial): tls.Server {
-    if (this.#tls?.rules === rules) return this.#tls.server;
+  #createServer(rules: TlsMaterial, rejectUnauthorized: boolean, onSocket: OnSocket): tls.Server {
     const server = tls.createServer({
       ca: rules.ca,
       cert: rules.cert,
       key: rules.key,
       ...versionsOf(rules),
       requestCert: true,
-      rejectUnauthorized: rules.verifyIncoming,
+      rejectUnauthorized,
       handshakeTimeout: handshakeTimeoutMs,
     });
-    server.on('secureConnection', (secured) => this.#onSocket(secured));
+    server.on('secureConnection', onSocket);
     server.on('tlsClientError', (error, secured) => {
       this.#onRejected(remoteOf(secured), new HandshakeError('tls', 'PROTOCOL', `TLS: ${error.message}`));
+      // Node.js leaves the socket open after a handshake timeout.
+      secured.destroy();
     });
-    this.#tls = { rules, server };
     return server;
   }
 }

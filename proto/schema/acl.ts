@@ -67,6 +67,8 @@ export const aclToken = tokenInput.omit({ secretHash: true, policies: true, expi
   expiresMs: z.number().nullable(),
   /** The same in the time of the cluster. The row is deleted when both times have passed. */
   expiresElapsedMs: z.number().optional(),
+  /** Only for the tokens of an enrolled host, which are deleted when its node is removed. */
+  enrolled: z.object({ node: z.string(), purpose: z.enum(['agent', 'dns', 'admin']) }).optional(),
   ...indexes,
 });
 export type AclToken = Readonly<z.infer<typeof aclToken>>;

@@ -38,6 +38,14 @@ export const builtInChecks = {
     type: 'maintenance',
     writers: ['agent', 'catalog'],
   },
+  certificate: {
+    id: '_agent_certificate',
+    name: 'Agent certificate',
+    notes:
+      'The certificate of an enrolled host cannot be renewed. Warning after half of its lifetime, critical in the last tenth.',
+    type: '',
+    writers: ['agent'],
+  },
   config: {
     id: '_agent_config',
     name: 'Agent configuration',

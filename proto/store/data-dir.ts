@@ -4,6 +4,7 @@
  *   meta.json    format, node id, cluster id, creation time
  *   journal/  local/                    on every agent
  *   raft/  events/  snapshots/          on servers
+ *   enrollment/                         after `rollcall init` or `rollcall enroll`
  *
  * The node id is created with the directory, so an agent with an emptied directory is a new node. When a directory was copied
  * and both agents run, the copy gets a new id (`takeNewId`).
@@ -55,6 +56,8 @@ type Subfolder = (typeof subfolders)[number];
 const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
 /** Files that may exist in a directory that is not yet in use. It is also the home directory of the service's user, with `.ssh` and the like. */
 const ignoredNames = /^(meta\.json\.tmp|lost\+found|\..+)$/;
+/** It is written before the first start of the agent. */
+export const enrollmentFolder = 'enrollment';
 
 export class DataFolder {
   /** This process has called `takeNewId`, so no other agent can have the node id. */
@@ -191,8 +194,14 @@ function unreadableMeta(path: string, reason: string): ExpectedError {
   return new ExpectedError('DISK_DAMAGED', text);
 }
 
-async function createMeta(folder: string, ports: DataFolderPorts): Promise<Meta> {
-  const { disk, random, clock } = ports;
+/** Writes nothing. Undefined for a directory that no agent has used yet. Rejects with DISK_FOREIGN or DISK_DAMAGED, as `open` would. */
+export async function inspectDataDir(disk: Disk, folder: string): Promise<Meta | undefined> {
+  const meta = await readMeta(disk, folder);
+  if (meta === undefined) await requireUnused(disk, folder);
+  return meta;
+}
+
+async function requireUnused(disk: Disk, folder: string): Promise<void> {
   const names = await disk.list(folder).catch((error: unknown) => {
     throw new ExpectedError('DISK_DAMAGED', `cannot read ${folder}: ${messageOf(error)}`, { cause: error });
   });
@@ -201,11 +210,16 @@ async function createMeta(folder: string, ports: DataFolderPorts): Promise<Meta>
     const text = `${folder} holds ${ours.join(', ')} but no meta.json: restore it from a backup, or choose an empty data_dir`;
     throw new ExpectedError('DISK_DAMAGED', text);
   }
-  const strange = names.filter((name) => !ignoredNames.test(name));
+  const strange = names.filter((name) => !ignoredNames.test(name) && name !== enrollmentFolder);
   if (strange.length > 0) {
     const text = `${folder} is not empty and not a data directory of rollcall (${strange.slice(0, 3).join(', ')}): choose an empty data_dir`;
     throw new ExpectedError('DISK_FOREIGN', text);
   }
+}
+
+async function createMeta(folder: string, ports: DataFolderPorts): Promise<Meta> {
+  const { disk, random, clock } = ports;
+  await requireUnused(disk, folder);
   const createdAt = new Date(clock.wallMs()).toISOString();
   const nodeId = ports.nodeId?.toLowerCase() ?? makeUuid(random);
   const meta: Meta = { format: layoutFormat, nodeId, clusterId: null, createdAt };

@@ -80,9 +80,13 @@ export class TokenAccess {
   }
 }
 
-/** What Consul grants to a service identity and to a node identity. */
+/** What Consul grants to a service identity and to a node identity, and the right of the administrator of an enrolled host. */
 function identityRules(token: AclToken, isHere: (datacenters: readonly string[]) => boolean): PolicyRule[] {
-  const rule = (resource: 'node' | 'service', name: string, access: 'read' | 'write'): PolicyRule => {
+  const rule = (
+    resource: 'node' | 'service' | 'agent',
+    name: string,
+    access: 'read' | 'write',
+  ): PolicyRule => {
     return { resource, name, isPrefix: name === '', access };
   };
   const services = token.serviceIdentities.filter(({ datacenters }) => isHere(datacenters));
@@ -95,5 +99,6 @@ function identityRules(token: AclToken, isHere: (datacenters: readonly string[])
       rule('node', '', 'read'),
     ]),
     ...nodes.flatMap(({ name }) => [rule('node', name, 'write'), rule('service', '', 'read')]),
+    ...(token.enrolled?.purpose === 'admin' ? [rule('agent', token.enrolled.node, 'write')] : []),
   ];
 }

@@ -47,6 +47,7 @@ const meaning: Readonly<Record<ErrorCode, 'notWritten' | 'unknown' | 'rejected' 
   NOT_FOUND: 'final',
   NAME_TAKEN: 'final',
   NODE_ID_IN_USE: 'final',
+  NODE_REMOVED: 'final',
   FOREIGN_CLUSTER: 'final',
   PROTOCOL: 'final',
   OFFSET_TRIMMED: 'final',

@@ -3,6 +3,7 @@ import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Membership, ServerId } from '../../proto/raft.ts';
 import type { ParamsOf, ResultOf, Rpc } from '../../proto/rpc.ts';
+import type { InitialEnrollment } from '../../proto/schema/rpc/enrollment.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
@@ -31,6 +32,8 @@ export interface LeaderContext {
   readonly retention: Partial<RetentionLimits>;
   /** `acl.tokens.initial_management`; null if it is not set. */
   readonly initialManagement: string | null;
+  /** Only on the server where `rollcall init` ran. */
+  readonly initialEnrollment?: InitialEnrollment | undefined;
   /** The current state on this server. */
   state(): Readonly<State>;
   /** Time of the cluster. */

@@ -21,6 +21,7 @@ import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import type { LeaderContext, LeaderTask, RetentionLimits } from './context.ts';
 import { CursorLeases } from './cursor-leases.ts';
 import { expireProblems } from './expire-problems.ts';
+import { writeInitialEnrollment } from './initial-enrollment.ts';
 import { createInitialToken } from './initial-token.ts';
 import { createLinkKey } from './link-key.ts';
 import { watchOutages } from './outage-watch.ts';
@@ -55,6 +56,7 @@ export interface LeaderTasksOptions
     | 'probeSelf'
     | 'rpc'
     | 'pingAgent'
+    | 'initialEnrollment'
   > {
   readonly name: string;
   readonly consensus: Consensus;
@@ -70,6 +72,7 @@ const tasks: readonly LeaderTask[] = [
   expireProblems,
   createInitialToken,
   watchCronJobs,
+  writeInitialEnrollment,
 ];
 
 /** Starts the tasks in each term as leader. Those that RPC methods call are objects, and are the public fields. */

@@ -31,6 +31,8 @@ export interface RejectedConnection {
 export interface ListenerOptions {
   readonly at: Endpoint;
   readonly onConnection?: (connection: RpcConnection) => void;
+  /** Gets the streams of hosts that enroll, and closes them. Default: they are refused. */
+  readonly onEnrollment?: ((stream: ByteStream) => void) | undefined;
   readonly onRejected?: (rejected: RejectedConnection) => void;
 }
 
@@ -57,6 +59,7 @@ export class RpcListener {
       this.#options.at,
       (stream) => void this.#accept(stream),
       (remote, error) => this.#countRejected(remote, error),
+      this.#options.onEnrollment,
     );
     return this.#server.address;
   }

@@ -5,6 +5,7 @@ import type { Logger } from '../../proto/logger.ts';
 import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../proto/rpc/client.ts';
 import type { RpcPeer } from '../../proto/rpc.ts';
 import { formatAddress } from '../../proto/text/address.ts';
+import type { EnrollmentSessions } from '../enrollment/sessions.ts';
 import type { AgentConnection, ServerTransport, TransportHost } from '../host.ts';
 import { RpcListener } from './listener.ts';
 import { PeerConnections } from './peer-connections.ts';
@@ -13,12 +14,14 @@ import { PeerConnections } from './peer-connections.ts';
 const drainMs = 500;
 
 export interface RpcTransportOptions
-  extends Pick<RpcHost, 'clock' | 'random' | 'network' | 'keys' | 'onBug'> {
+  extends Pick<RpcHost, 'clock' | 'random' | 'network' | 'keys' | 'onBug' | 'checkCertificate'> {
   readonly logger: Logger;
   readonly bind: Endpoint;
   readonly advertisedHost: string;
   /** Methods of the agent in this process. */
   readonly agentHandlers: Handlers;
+  /** Default: hosts cannot enroll here. */
+  readonly enrollment?: EnrollmentSessions | undefined;
   /** See `RpcHost`. */
   onIdInUse(): void;
 }
@@ -31,10 +34,12 @@ export class RpcTransport implements ServerTransport {
   readonly #identity: () => RpcPeer;
   readonly #listener: RpcListener;
   readonly #advertised: string;
+  readonly #enrollment: EnrollmentSessions | undefined;
   #listening: Promise<Endpoint> | null = null;
 
   constructor(options: RpcTransportOptions, host: TransportHost) {
-    const { clock, random, logger, network } = options;
+    const { clock, random, logger, network, enrollment } = options;
+    this.#enrollment = enrollment;
     this.#advertised = options.advertisedHost;
     const rpcHost = makeRpcHost({
       clock,
@@ -46,6 +51,7 @@ export class RpcTransport implements ServerTransport {
       defer: process.nextTick,
       onBug: (error, method) => options.onBug(error, method),
       admit: (serverId, nonce) => this.peerConnections.admit(serverId, nonce),
+      checkCertificate: options.checkCertificate,
       onIdInUse: () => options.onIdInUse(),
     });
     this.#identity = () => host.identity();
@@ -55,6 +61,7 @@ export class RpcTransport implements ServerTransport {
     this.peerConnections = new PeerConnections(rpcHost, reportClose);
     this.#listener = new RpcListener(rpcHost, {
       at: options.bind,
+      onEnrollment: enrollment && ((stream) => void enrollment.accept(stream)),
       onConnection: (connection) => {
         reportClose(connection);
         if (connection.peer.kind === 'server') this.peerConnections.use(connection);
@@ -95,6 +102,7 @@ export class RpcTransport implements ServerTransport {
   }
 
   async stop(): Promise<void> {
+    this.#enrollment?.stop();
     await this.peerConnections.stop();
     await this.#listener.stop(drainMs);
   }

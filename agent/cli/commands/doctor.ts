@@ -37,7 +37,7 @@ export function command(io: Io): Command {
 }
 
 async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
-  const api = apiOf(options, io);
+  const api = apiOf(options, io, 'recovery');
   try {
     return parseJson(await api.put('/v1/agent/doctor'), api.base);
   } catch (error) {

@@ -1,5 +1,7 @@
 /** `rollcall force-leave NODE`: retires a failed or stopped node, sets it to "left", and with `--prune` removes it. */
 import { Command } from 'commander';
+import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { isRecord } from '../../../proto/type-guards.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { pathSegment } from '../http-api.ts';
 import { anyEquals, memberNames, unknownName } from '../names.ts';
@@ -10,25 +12,49 @@ const statusLeaving = 2;
 
 interface Options extends SharedOptions {
   readonly prune?: boolean;
+  readonly revoke?: boolean;
 }
 
 export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<node>', 'name of the member')
     .option('--prune', 'remove the member from the member list')
+    .option(
+      '--revoke',
+      'revoke the certificate and the tokens of an enrolled client agent even if it is alive',
+    )
     .action(async (node: string, options: Options) => {
-      const query = options.prune ? { prune: '' } : {};
+      const query = { ...(options.prune && { prune: '' }), ...(options.revoke && { revoke: '' }) };
       const api = apiOf(options, io);
-      await api.put(`/v1/agent/force-leave/${pathSegment(node)}`, query).catch(async (error) => {
-        const names = await memberNames(api);
-        throw names === undefined || names.includes(node) ? error : unknownName('node', node, names);
-      });
-      if (options.format === 'json') return printJson(io, { Node: node, Pruned: options.prune === true });
-      const members = await api.json('/v1/agent/members', { filter: anyEquals(['Name'], node) });
+      const answer = await api
+        .put(`/v1/agent/force-leave/${pathSegment(node)}`, query)
+        .catch(async (error) => {
+          const names = await memberNames(api);
+          throw names === undefined || names.includes(node) ? error : unknownName('node', node, names);
+        });
+      const result = tryParseJson(answer);
+      const isRevoked = isRecord(result) && result.Revoked === true;
+      if (options.format === 'json')
+        return printJson(io, {
+          Node: node,
+          Pruned: options.prune === true,
+          ...(isRevoked && { Revoked: true }),
+        });
+      if (options.revoke && !isRevoked)
+        await io.printError(`${stripControlChars(node)} is not enrolled, or is revoked already.\n`);
+      // The token of this command may have been one of that node.
+      const members = await api
+        .json('/v1/agent/members', { filter: anyEquals(['Name'], node) })
+        .catch((error) => {
+          if (!isRevoked) throw error;
+        });
       const status = members?.find(({ Name }) => Name === node)?.Status;
       const isAlive = status === statusAlive || status === statusLeaving;
       const gone = options.prune ? 'was removed' : 'has left';
-      const outcome = isAlive ? 'is alive and was not changed: force-leave is for failed members' : gone;
-      await io.print(`${stripControlChars(node)} ${outcome}.\n`);
+      const alive = isRevoked
+        ? 'stays a member while it has the gossip key'
+        : 'is alive and was not changed: force-leave is for failed members';
+      const revoked = isRevoked ? ' Its certificate and its tokens are revoked.' : '';
+      await io.print(`${stripControlChars(node)} ${isAlive ? alive : gone}.${revoked}\n`);
     });
 }

@@ -7,7 +7,7 @@ import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 export function command(io: Io): Command {
   return withAgent(new Command()).action(async (options: SharedOptions) => {
-    const api = apiOf(options, io);
+    const api = apiOf(options, io, 'recovery');
     const body = await requestReload(api, io);
     // Consul returns an empty body.
     const difference: ConfigDifference =

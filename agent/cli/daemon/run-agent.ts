@@ -10,9 +10,11 @@ import type { AgentConfig } from '../../config/agent-config.ts';
 import type { LoadedConfig } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { signatureOf } from '../../config/sources/files.ts';
+import type { OwnCertificate } from '../../enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../../logger.ts';
 import type { AgentHost } from '../../start/context.ts';
 import { isUserError, oneLine } from '../../startup-errors.ts';
+import { openOwnCertificate } from '../enrollment/own-certificate.ts';
 import { Exit, exitFailed } from '../terminal.ts';
 import { openCheckHost, openHost } from './real-host.ts';
 import { type ServiceManager, serviceManager } from './service-manager.ts';
@@ -29,10 +31,11 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
   const tls = new TlsReloader();
   let folder: DataFolder | undefined;
   try {
+    const certificate = await openOwnCertificate(config, tls);
     await tls.use(config);
     const opened = await openHost(config, logger, tls);
     folder = opened.folder;
-    const run: Run = { ...opened, config, reload, logger, tls, manager, uncaught };
+    const run: Run = { ...opened, config, reload, logger, tls, certificate, manager, uncaught };
     let failure = await runOnce(run);
     while (isExpected(failure, 'NODE_ID_IN_USE')) {
       await takeNewNodeId(folder, config, failure, logger);
@@ -75,6 +78,7 @@ interface Run {
   readonly reload: () => Promise<LoadedConfig>;
   readonly logger: AgentLogger;
   readonly tls: TlsReloader;
+  readonly certificate: OwnCertificate | undefined;
   readonly manager: ServiceManager;
   readonly uncaught: UncaughtErrors;
 }
@@ -87,6 +91,7 @@ async function runOnce({
   reload,
   logger,
   tls,
+  certificate,
   manager,
   uncaught,
 }: Run): Promise<Error | null> {
@@ -103,6 +108,7 @@ async function runOnce({
       // Loaded only by servers: a client agent would need more memory for it.
       startServer: config.server ? (await import('./start-server.ts')).startServer : null,
       keys: config.encrypt === null ? [] : [config.encrypt],
+      certificate,
       readConfig: async () => {
         const next = configOrThrow(await reload(), logger);
         await tls.use(next);

@@ -3,11 +3,14 @@
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import { requireFreeSpace } from '../../../proto/store/free-space.ts';
+import { checkCertificate } from '../../../server/enrollment/authority.ts';
+import { EnrollmentSessions } from '../../../server/enrollment/sessions.ts';
 import type { NotifyPorts } from '../../../server/notify/notify-task.ts';
 import { RpcTransport } from '../../../server/rpc/transport.ts';
 import { Server } from '../../../server/server.ts';
 import type { EmbeddedServer, ListeningServer, ServerContext } from '../../server-client/embedded-server.ts';
 import { listenError } from '../../startup-errors.ts';
+import { loadAuthority } from '../enrollment/authority.ts';
 import { DeferredGossipView } from './gossip-adapter.ts';
 
 const tickMs = 100;
@@ -41,7 +44,21 @@ export async function startServer(
   let transport: RpcTransport | null = null;
   let started: Promise<void> = Promise.resolve();
   let onWait = () => {};
-  const server = new Server({
+  const authority = config.enrollment === null ? undefined : await loadAuthority(config);
+  const state = () => server.consensus?.fsm.state ?? null;
+  const enrollment =
+    authority &&
+    new EnrollmentSessions({
+      authority,
+      clock,
+      logger,
+      gossip,
+      isServer: (nodeId) => nodeId === server.id || state()?.servers.has(nodeId) === true,
+      rpc: () => server.localRpc(),
+      keys: () => context.keys(),
+      onBug: (error, where) => context.onBug(error, where),
+    });
+  const server: Server = new Server({
     config: {
       name: identity.node,
       datacenter: config.datacenter,
@@ -59,6 +76,7 @@ export async function startServer(
     clock,
     random,
     gossip,
+    authority,
     hasTriedToJoin: () => context.hasTriedToJoin(),
     confirmId: (others) => context.confirmId(others, () => onWait()),
     logger,
@@ -71,6 +89,8 @@ export async function startServer(
           network: context.network,
           bind,
           advertisedHost: config.advertise.host,
+          enrollment,
+          checkCertificate: (node, certificate) => checkCertificate(state(), node, certificate),
           agentHandlers: context.handlers,
           keys: () => context.keys(),
           onBug: (error, method) => context.onBug(error, method),

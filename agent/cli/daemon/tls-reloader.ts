@@ -18,6 +18,16 @@ export class TlsReloader {
   /** Certificates of the HTTP API; another object after each reload. Null without an HTTPS listener. */
   readonly https = (): HttpsCertificates | null => this.#https;
 
+  /** Of RPC; null without TLS. */
+  get material(): TlsMaterial | null {
+    return this.#material;
+  }
+
+  /** Replaces the certificate of RPC with a renewed one for the same key. */
+  useCertificate(cert: string): void {
+    this.#material &&= { ...this.#material, cert };
+  }
+
   /** Rejects with BAD_REQUEST, which names the file and the problem, and changes nothing. */
   async use(config: Pick<AgentConfig, 'tls' | 'https' | 'datacenter'>): Promise<void> {
     const material = config.tls === null ? null : await readMaterial(config.tls, config.datacenter);

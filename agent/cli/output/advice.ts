@@ -1,7 +1,10 @@
 /** The HTTP API has Consul's error texts, which do not say what to do. */
 
 const advice: ReadonlyArray<readonly [RegExp, string]> = [
-  [/anonymous token is used/, 'Set a token with --token, --token-file or ROLLCALL_HTTP_TOKEN.'],
+  [
+    /anonymous token is used/,
+    'Set a token with --token, --token-file or ROLLCALL_HTTP_TOKEN.\nOn an enrolled host, run the command as the user who enrolled it, usually with sudo.',
+  ],
   [/^ACL not found/, 'The token is unknown or has expired. Use its SecretID, not its AccessorID.'],
   [
     /^No (cluster leader|known Consul servers)/,

@@ -2,8 +2,17 @@
 
 // Must be loaded before `@peculiar/x509`.
 import 'reflect-metadata';
-import { KeyObject, type webcrypto, type X509Certificate } from 'node:crypto';
+import {
+  createPrivateKey,
+  createPublicKey,
+  KeyObject,
+  type webcrypto,
+  type X509Certificate,
+} from 'node:crypto';
 import * as x509 from '@peculiar/x509';
+import type { Role } from '../../../proto/enrollment/join-token.ts';
+import { enrolledUnit, serverNameOf } from '../../../proto/rpc/tls.ts';
+import { backdateMs as nodeBackdateMs } from '../../enrollment/renewal.ts';
 
 export interface KeyPair {
   /** PEM */
@@ -18,6 +27,22 @@ export interface CertificateOptions {
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
   readonly usages: ReadonlyArray<'server' | 'client'>;
+}
+
+export interface NodeCertificateOptions {
+  readonly node: string;
+  readonly role: Role;
+  readonly datacenter: string;
+  /** SubjectPublicKeyInfo in base64. */
+  readonly publicKey: string;
+  readonly ttlMs: number;
+}
+
+interface Content extends Omit<CertificateOptions, 'commonName' | 'days'> {
+  readonly subject: x509.JsonName;
+  readonly publicKey: x509.PublicKey | webcrypto.CryptoKey;
+  readonly ttlMs: number;
+  readonly earlierMs?: number;
 }
 
 /** The key must be a P-256 key. */
@@ -50,24 +75,62 @@ export async function createCa(commonName: string, days: number): Promise<KeyPai
 /** Creates a certificate that is signed by the CA and expires with it at the latest. */
 export async function issueCertificate(
   ca: CertificateAuthority,
-  { commonName, days, dnsNames, ipAddresses, usages }: CertificateOptions,
+  { commonName, days, ...names }: CertificateOptions,
 ): Promise<KeyPair> {
   const keys = await generateKeys();
-  const issuer = new x509.X509Certificate(ca.cert.raw);
-  const pkcs8 = ca.key.export({ type: 'pkcs8', format: 'der' });
-  const purposes = { server: x509.ExtendedKeyUsage.serverAuth, client: x509.ExtendedKeyUsage.clientAuth };
+  const subject = [{ CN: [commonName] }];
+  return toPem(await sign(ca, { ...names, subject, publicKey: keys.publicKey, ttlMs: days * dayMs }), keys);
+}
+
+/** The certificate of an enrolled host, as PEM. The host chooses its node name, so that is never one of the DNS names, which say who is a server. */
+export async function issueNodeCertificate(
+  ca: CertificateAuthority,
+  { node, role, datacenter, publicKey, ttlMs }: NodeCertificateOptions,
+): Promise<string> {
+  const cert = await sign(ca, {
+    subject: [{ OU: [enrolledUnit] }, { CN: [node] }],
+    publicKey: new x509.PublicKey(Buffer.from(publicKey, 'base64')),
+    ttlMs,
+    earlierMs: nodeBackdateMs,
+    dnsNames: [role === 'server' ? serverNameOf(datacenter) : `client.${datacenter}.rollcall`],
+    ipAddresses: [],
+    usages: role === 'server' ? ['server', 'client'] : ['client'],
+  });
+  return `${cert.toString('pem')}\n`;
+}
+
+/** With this certificate a host proves in TLS that it has the private key (PEM) that it enrolls. */
+export async function selfSign(key: string): Promise<string> {
+  const name = [{ CN: ['enrolling host'] }];
   const cert = await x509.X509CertificateGenerator.create({
-    subject: [{ CN: [commonName] }],
+    subject: name,
+    issuer: name,
+    publicKey: new x509.PublicKey(createPublicKey(key).export({ type: 'spki', format: 'der' })),
+    signingKey: await signingKeyOf(createPrivateKey(key)),
+    ...validity(Date.now() + dayMs),
+    signingAlgorithm: algorithm,
+  });
+  return cert.toString('pem');
+}
+
+async function sign(
+  ca: CertificateAuthority,
+  { subject, publicKey, ttlMs, earlierMs, dnsNames, ipAddresses, usages }: Content,
+): Promise<x509.X509Certificate> {
+  const issuer = new x509.X509Certificate(ca.cert.raw);
+  const purposes = { server: x509.ExtendedKeyUsage.serverAuth, client: x509.ExtendedKeyUsage.clientAuth };
+  return x509.X509CertificateGenerator.create({
+    subject,
     issuer: issuer.subjectName,
-    publicKey: keys.publicKey,
-    signingKey: await crypto.subtle.importKey('pkcs8', pkcs8, algorithm, false, ['sign']),
-    ...validity(Math.min(Date.now() + days * dayMs, issuer.notAfter.getTime())),
+    publicKey,
+    signingKey: await signingKeyOf(ca.key),
+    ...validity(Math.min(Date.now() + ttlMs, issuer.notAfter.getTime()), earlierMs),
     signingAlgorithm: algorithm,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension(usages.map((usage) => purposes[usage])),
-      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
       await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
       new x509.SubjectAlternativeNameExtension([
         ...dnsNames.map((value) => ({ type: 'dns' as const, value })),
@@ -75,15 +138,20 @@ export async function issueCertificate(
       ]),
     ],
   });
-  return toPem(cert, keys);
+}
+
+function signingKeyOf(key: KeyObject): Promise<webcrypto.CryptoKey> {
+  return crypto.subtle.importKey('pkcs8', key.export({ type: 'pkcs8', format: 'der' }), algorithm, false, [
+    'sign',
+  ]);
 }
 
 async function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
   return crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
 }
 
-function validity(endMs: number) {
-  return { notBefore: new Date(Date.now() - backdateMs), notAfter: new Date(endMs) };
+function validity(endMs: number, earlierMs = backdateMs) {
+  return { notBefore: new Date(Date.now() - earlierMs), notAfter: new Date(endMs) };
 }
 
 function toPem(cert: x509.X509Certificate, { privateKey }: webcrypto.CryptoKeyPair): KeyPair {

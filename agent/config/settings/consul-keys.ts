@@ -82,7 +82,7 @@ const isFilled = (value: unknown) => (Array.isArray(value) ? value.length > 0 : 
 const isPositive = (value: unknown) => Number(value) > 0;
 
 const noCertificates =
-  'servers hand out no certificates here; make one for each agent (`rollcall tls cert create`), name it in tls.defaults, and remove this key';
+  'hosts get their certificates with `rollcall init` on the first server and `rollcall enroll TOKEN` on the others: use these, or name your own certificates in tls.defaults, and remove this key';
 const noRateLimit =
   'rate limits for requests to servers are not supported: remove this key to start without them';
 const noSegments =

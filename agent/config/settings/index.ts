@@ -5,6 +5,7 @@ import { checkSettings } from './checks.ts';
 import { clusterSettings } from './cluster.ts';
 import { definitionSettings } from './definitions.ts';
 import { dnsSettings } from './dns.ts';
+import { enrollmentSettings } from './enrollment.ts';
 import { gossipSettings } from './gossip.ts';
 import { httpSettings } from './http.ts';
 import { listenerSettings } from './listeners.ts';
@@ -24,6 +25,7 @@ export const settings = {
   ...clusterSettings,
   ...dnsSettings,
   ...tlsSettings,
+  ...enrollmentSettings,
   ...processSettings,
   ...checkSettings,
   ...httpSettings,

@@ -1,5 +1,13 @@
 /** Converts the flags of `rollcall agent` to a configuration layer. */
-import { fromPlain, map, type Place, type SourceEntry, type SourceObject } from './source-tree.ts';
+import {
+  fromPlain,
+  map,
+  type Place,
+  type SourceEntry,
+  type SourceObject,
+  toPlain,
+  valueAt,
+} from './source-tree.ts';
 
 /** Flags given on the command line. */
 export interface AgentFlags {
@@ -39,6 +47,16 @@ const keys: ReadonlyArray<readonly [keyof AgentFlags, string, string]> = [
   ['logLevel', '--log-level', 'log_level'],
   ['logJson', '--log-json', 'log_json'],
 ];
+
+/** The flags that say what a file says about the name, addresses, ports and data directory of a host. */
+export function flagsIn(file: SourceObject): AgentFlags {
+  const ofHost = keys.filter(([, , key]) => /^(node_name|datacenter|data_dir|\w+_addr|ports\..*)$/.test(key));
+  const entries = ofHost.flatMap(([flag, , key]) => {
+    const found = valueAt(file, key.split('.'));
+    return found === undefined ? [] : [[flag, toPlain(found)]];
+  });
+  return Object.fromEntries(entries);
+}
 
 export function flagLayer(flags: AgentFlags): SourceObject {
   const commandLine: Place = { file: 'command line', line: 0, column: 0 };

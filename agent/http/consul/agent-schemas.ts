@@ -97,8 +97,15 @@ export const operations = {
   'PUT /v1/agent/join/{address}': { summary: 'Join a cluster through one of its members.' },
   'PUT /v1/agent/leave': { summary: 'Leave the cluster and stop the agent.' },
   'PUT /v1/agent/force-leave/{node}': {
-    summary: 'Retire a failed or stopped node: its state is `left`, and its problems end.',
-    query: { prune: 'Also remove it from the list of members.' },
+    summary:
+      'Retire a failed or stopped node: its state is `left`, and its problems end. An enrolled node loses its certificate and its tokens.',
+    query: {
+      prune: 'Also remove it from the list of members.',
+      revoke: 'Revoke the certificate and the tokens of an enrolled client agent even if it is alive.',
+    },
+    answer: z
+      .object({ Revoked: z.literal(true) })
+      .describe('Only if the node was enrolled; otherwise the body is empty.'),
   },
   'PUT /v1/agent/reload': {
     summary: 'Reload the configuration.',

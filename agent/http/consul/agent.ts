@@ -82,15 +82,27 @@ async function leave(_request: ApiRequest, context: RouteContext): Promise<ApiRe
   return empty({}, () => context.stop());
 }
 
-async function forceLeave(request: ApiRequest, { membership, rpc }: RouteContext): Promise<ApiResponse> {
+async function forceLeave(
+  request: ApiRequest,
+  { membership, rpc, config }: RouteContext,
+): Promise<ApiResponse<{ Revoked: true }>> {
   const name = request.param;
-  const hasLeft = membership.members().some((member) => member.name === name && member.state === 'left');
+  const state = membership.members().find((member) => member.name === name)?.state;
+  const hasLeft = state === 'left';
+  // The catalog learns of a failure some seconds after gossip. A node that is removed in that time must not keep its certificate.
+  const evenIfAlive =
+    request.has('revoke') || (Boolean(config().enrollment) && ['left', 'failed', undefined].includes(state));
   const isMember = await membership.forceLeave(name, { prune: request.has('prune') });
-  const { isRetired } = await rpc.call('node.retire', { node: name }, { timeoutMs: 3_000 }).catch((error) => {
-    // The next leader learns from gossip that a failed member was removed.
-    if (isExpected(error) && isMember && !hasLeft) return { isRetired: false };
-    throw error;
-  });
+  const params = { node: name, ...(evenIfAlive && { evenIfAlive }) };
+  const { isRetired, isRevoked } = await rpc
+    .call('node.retire', params, { timeoutMs: 3_000 })
+    .catch((error) => {
+      // The next leader learns from gossip that a failed member was removed, but gossip revokes no certificate.
+      if (isExpected(error) && isMember && !hasLeft && !config().enrollment)
+        return { isRetired: false, isRevoked: false };
+      throw error;
+    });
+  if (isRevoked) return json({ Revoked: true });
   if (isMember || isRetired) return empty();
   throw error500(`agent: No node found with name '${name}'`, 'NOT_FOUND');
 }

@@ -1,6 +1,8 @@
 # Configuration of this agent. Every file in this folder is read. Test changes with `rollcall validate /etc/rollcall.d`, then apply them
 # with `systemctl reload rollcall`. All keys: /usr/lib/rollcall/docs/reference/configuration.md
 
+# `rollcall init` and `rollcall enroll` write enrollment.yaml. The keys below are only for a cluster that you set up by hand.
+
 # One or more servers. Gossip finds the others.
 retry_join: []
 # retry_join: [server-1.example, server-2.example]

@@ -17,7 +17,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { encode } from '../../codec.ts';
 import type { Clock, Random } from '../../host.ts';
 import type { RpcPeer } from '../../rpc.ts';
-import type { ByteStream } from '../byte-stream.ts';
+import type { ByteStream, PeerCertificate } from '../byte-stream.ts';
 import { encodeFrame, type Frame, type FrameReader } from '../frames.ts';
 import { decodeObject, encodeHandshakeError, HandshakeError } from './handshake-error.ts';
 import { HandshakeReader } from './handshake-reader.ts';
@@ -55,6 +55,8 @@ export interface HandshakeHost {
   readonly seenNonces: Set<string>;
   /** Decides whether a server that received our `nonce` may connect. Rejects with a `HandshakeError`. Default: all may. */
   admit?(serverId: string, nonce: string): Promise<void>;
+  /** Throws a `HandshakeError` if this node may not use this certificate. Also called on open connections. Default: all may. */
+  readonly checkCertificate?: ((node: string, certificate: PeerCertificate) => void) | undefined;
 }
 
 export interface HandshakeResult {
@@ -119,7 +121,7 @@ async function call(stream: ByteStream, reader: HandshakeReader, host: Handshake
     const hello = readHello(theirs);
     peerNonce = rememberNonce(hello, host);
     const protocol = checkHello(hello, host);
-    checkRole(hello, stream);
+    checkRole(hello, stream, host);
     const transcript = Buffer.concat([own.body, theirs.body]);
     await admit(hello, own.nonce, host);
     stream.write(encodeFrame('proof', 0, makeProof('caller', transcript, host)));
@@ -146,7 +148,7 @@ async function answer(stream: ByteStream, reader: HandshakeReader, host: Handsha
     const transcript = Buffer.concat([theirs.body, own.body]);
     helloSent = true;
     const protocol = checkHello(hello, host);
-    checkRole(hello, stream);
+    checkRole(hello, stream, host);
     checkProof('caller', transcript, await reader.next('proof'), host);
     await admit(hello, own.nonce, host);
     stream.write(encodeFrame('proof', 0, makeProof('listener', transcript, host)));
@@ -247,7 +249,13 @@ function checkHello(hello: Hello, host: HandshakeHost): number {
 }
 
 /** The certificate decides who is a server, not the hello. Throws a `HandshakeError`. */
-export function checkRole({ kind, node }: Pick<RpcPeer, 'kind' | 'node'>, stream: ByteStream): void {
+export function checkRole(
+  { kind, node }: Pick<RpcPeer, 'kind' | 'node'>,
+  stream: ByteStream,
+  { checkCertificate }: Pick<HandshakeHost, 'checkCertificate'>,
+): void {
+  const certificate = checkCertificate && stream.certificate?.();
+  if (certificate) checkCertificate(node, certificate);
   if (kind !== 'server' || stream.mayBeServer?.() !== false) return;
   const text = `${JSON.stringify(node)} says that it is a server, but showed no server certificate (see \`rollcall tls cert create --server\`)`;
   throw new HandshakeError('tls', 'PROTOCOL', text);

@@ -6,6 +6,7 @@ export * from './applied.ts';
 export * from './catalog.ts';
 export * from './cluster.ts';
 export * from './cursors.ts';
+export * from './enrollment.ts';
 export * from './events.ts';
 export * from './journal.ts';
 export * from './lists.ts';

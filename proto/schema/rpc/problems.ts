@@ -99,7 +99,11 @@ export const problemsRpc = {
    */
   'problems.list': call(z.object({ ofServices: z.boolean().optional() })).returns<ProblemList>(),
   /** `force-leave`: a failed or stopped node is no longer expected back, and its problems end. False for any other node. */
-  'node.retire': call(z.object({ node: z.string().max(512) })).returns<{ isRetired: boolean }>(),
+  'node.retire': call(z.object({ node: z.string().max(512), evenIfAlive: z.boolean().optional() })).returns<{
+    isRetired: boolean;
+    /** The node was enrolled, and has lost its certificate and its tokens. If it is alive, only with `evenIfAlive`. */
+    isRevoked?: boolean;
+  }>(),
   /** `leave`: the agent is about to leave for good. */
   'node.leaving': call(z.object({ node: z.string().max(512), nodeId: z.string() })).returns<Nothing>(),
 };

@@ -46,6 +46,8 @@ export const aclTable = defineTable({
       if (token.expiresElapsedMs === undefined) continue;
       putToken(acl, { ...token, expiresElapsedMs: token.expiresElapsedMs + shiftMs });
     }
+    // Hosts that have enrolled since the snapshot must not be locked out.
+    for (const token of state.acl.tokens.values()) if (token.enrolled !== undefined) putToken(acl, token);
     Object.assign(state.acl, { ...acl, index });
   },
   commands: {
@@ -168,6 +170,7 @@ function store(
   const policyIds = policies.map((link) => policyIdOf(acl, link)!);
   putToken(acl, {
     ...rest,
+    ...(before?.enrolled && { enrolled: before.enrolled }),
     secretHash: secretHash ?? before?.secretHash ?? '',
     policyIds: [...new Set(policyIds)],
     createdMs: before?.createdMs ?? timeMs,

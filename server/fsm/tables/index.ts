@@ -7,6 +7,7 @@ import { autopilotTable } from './autopilot.ts';
 import { catalogTable } from './catalog.ts';
 import { clusterTable } from './cluster.ts';
 import { cursorsTable } from './cursors.ts';
+import { enrollmentTable } from './enrollment.ts';
 import { eventsTable } from './events.ts';
 import { idempotencyTable } from './idempotency.ts';
 import { linkKeyTable } from './link-key.ts';
@@ -28,6 +29,7 @@ export const tableList = [
   clusterTable,
   autopilotTable,
   aclTable,
+  enrollmentTable,
   silencesTable,
   acknowledgementsTable,
   outagesTable,

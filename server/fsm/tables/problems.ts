@@ -16,7 +16,8 @@ import {
 } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
 import { applyNodeLeft } from '../commands/gossip-status.ts';
-import type { ApplyResult } from '../outcome.ts';
+import { type EnrollmentChange, revokeNode } from '../enrollment-state.ts';
+import { type ApplyResult, reject } from '../outcome.ts';
 import { defineTable } from '../table.ts';
 import type { NodeExitsState } from './node-exits.ts';
 
@@ -83,18 +84,25 @@ export const problemsTable = defineTable({
 /** A leave can be refused. A shutdown long after that must not retire the node. */
 const retiringMs = 120_000;
 
-/** `isLeaving`: the agent is about to leave. Without it, a node that is alive is not changed. */
+/** `isLeaving`: the agent is about to leave. Without it, a node that is alive is not changed, unless `evenIfAlive` revokes it. */
 function applyRetire(
-  change: Change<ProblemsState & NodeExitsState>,
-  { node, isLeaving }: { node: string; isLeaving: boolean },
-): ApplyResult<{ isRetired: boolean }> {
+  change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
+  { node, isLeaving, evenIfAlive }: { node: string; isLeaving: boolean; evenIfAlive?: boolean },
+): ApplyResult<{ isRetired: boolean; isRevoked: boolean }> {
   const { state, catalog } = change;
   const row = catalog.node(node);
+  if (evenIfAlive && row?.state === 'alive' && state.servers.has(row.id) && state.enrolledNodes.has(node)) {
+    return reject(
+      'QUORUM',
+      `${node} is a running server for the leader: stop it, and repeat this after some seconds`,
+    );
+  }
+  const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
   if (row?.state === 'failed') {
     applyNodeLeft(change, { kind: 'node.left', v: 1, node, life: row.life, cause: 'operator' });
     change.markChanged('catalog');
-    return { isRetired: true };
+    return { isRetired: true, isRevoked };
   }
   if (row?.state === 'alive' && isLeaving) state.retiringNodes.set(node, state.elapsedMs + retiringMs);
-  return { isRetired: retireAbsent(change, node, 'operator') };
+  return { isRetired: retireAbsent(change, node, 'operator'), isRevoked };
 }

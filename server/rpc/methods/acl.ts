@@ -3,6 +3,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { AclPolicy } from '../../../proto/schema/acl.ts';
 import { aclRpc } from '../../../proto/schema/rpc/acl.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
+import { requireInitialized } from '../../enrollment/authority.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 
@@ -62,6 +63,7 @@ export const aclMethods = defineMethods(aclRpc, {
     idempotency: 'notIdempotent',
     handle: async ({ token }, { context, consensus }) => {
       tokensOf(context);
+      if (context.authority !== null) requireInitialized(consensus.fsm.state);
       const resetIndex = await context.aclReset.read();
       await consensus.raftNode.propose({ kind: 'acl.bootstrap', v: 1, token, resetIndex });
       if (resetIndex !== 0) await context.aclReset.remove();

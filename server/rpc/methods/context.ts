@@ -1,12 +1,13 @@
 /** The parts of the server that the RPC methods use. */
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock, Random } from '../../../proto/host.ts';
 import type { ServerId } from '../../../proto/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../../proto/rpc.ts';
 import type { AclReset } from '../../acl/reset-file.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { ForwardToLeader } from '../../consensus/forward-to-leader.ts';
+import type { Authority } from '../../enrollment/authority.ts';
 import type { GossipView } from '../../gossip-view.ts';
 import type { AgentConnection } from '../../host.ts';
 import type { LeaderTasks } from '../../leader/leader-tasks.ts';
@@ -20,6 +21,7 @@ export interface MethodContext {
   readonly name: string;
   readonly datacenter: string;
   readonly clock: Clock;
+  readonly random: Random;
   readonly gossip: GossipView;
   readonly leaderPeriods: LeaderPeriods;
   readonly leader: ForwardToLeader;
@@ -43,6 +45,8 @@ export interface MethodContext {
   readonly tokens: TokenAccess | null;
   /** The file with which an operator allows another bootstrap of access control. */
   readonly aclReset: AclReset;
+  /** Null unless this server was set up with `rollcall init` or `rollcall enroll`. */
+  readonly authority: Authority | null;
   /** Aborted when this server stops. */
   readonly stopping: AbortSignal;
 }

@@ -9,6 +9,7 @@ import { appliedMethods } from './applied.ts';
 import { catalogMethods } from './catalog.ts';
 import { clusterMethods } from './cluster.ts';
 import { cursorMethods } from './cursors.ts';
+import { enrollmentMethods } from './enrollment.ts';
 import { eventMethods } from './events.ts';
 import { journalMethods } from './journal.ts';
 import { listMethods } from './lists.ts';
@@ -30,6 +31,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...catalogMethods,
   ...clusterMethods,
   ...cursorMethods,
+  ...enrollmentMethods,
   ...eventMethods,
   ...journalMethods,
   ...listMethods,

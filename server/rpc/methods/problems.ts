@@ -2,6 +2,7 @@
 
 import type { Access } from '../../../proto/acl/access.ts';
 import { canReadService, requireEventRead } from '../../../proto/acl/event-access.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import {
   type ListedProblem,
   type Problem,
@@ -18,6 +19,7 @@ import { listOpenProblems } from '../../problems/list.ts';
 import { serviceCounts } from '../../problems/service-counts.ts';
 import { requireNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { leaderTasksOf } from './context.ts';
 
 export const problemMethods = defineMethods(problemsRpc, {
   'problems.list': {
@@ -32,14 +34,16 @@ export const problemMethods = defineMethods(problemsRpc, {
     access: 'operator:write',
     runsOn: 'leader',
     idempotency: 'idempotent',
-    handle: async ({ node }, { consensus }) => {
-      const { isRetired } = await consensus.raftNode.propose({
+    handle: async ({ node, evenIfAlive = false }, request) => {
+      const { isRetired, isRevoked } = await request.consensus.raftNode.propose({
         kind: 'node.retire',
         v: 1,
         node,
         isLeaving: false,
+        evenIfAlive,
       });
-      return { isRetired };
+      if (isRevoked) await removeFromRaft(request, node);
+      return { isRetired, isRevoked };
     },
   },
   'node.leaving': {
@@ -53,6 +57,20 @@ export const problemMethods = defineMethods(problemsRpc, {
     },
   },
 });
+
+/** A server that has left keeps its vote, because it may return. With a revoked certificate it cannot. */
+async function removeFromRaft({ context, consensus }: MethodRequest, node: string): Promise<void> {
+  const { catalog, servers } = consensus.fsm.state;
+  const id = catalog.node(node)?.id ?? '';
+  if (!servers.has(id)) return;
+  try {
+    await leaderTasksOf(context).autopilot.remove(id);
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    const text = `the certificate of ${node} is revoked, but it still has a vote (${error.message}): run \`rollcall operator raft remove-peer ${node}\``;
+    throw new ExpectedError('QUORUM', text);
+  }
+}
 
 /** Throws PERMISSION_DENIED if the token may read nothing, because an empty list means that all is well. */
 export function requireProblemRead(access: Access): void {

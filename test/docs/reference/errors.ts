@@ -20,6 +20,7 @@ const advice: Readonly<Record<ErrorCode, string>> = {
   NOT_FOUND: 'Check the name or id. `/v1/agent/…` knows only the services and checks of that agent.',
   NAME_TAKEN: 'Set another `node_name`, or stop the other agent.',
   NODE_ID_IN_USE: 'Do not copy `node_id` or the data directory to other hosts.',
+  NODE_REMOVED: '[Enroll the host again](../production.md#add-and-remove-hosts) with a new join token.',
   FOREIGN_CLUSTER:
     'Check `retry_join`. To move an agent to another cluster, start it with an empty data directory.',
   PROTOCOL:

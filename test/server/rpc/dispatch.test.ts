@@ -5,6 +5,7 @@ import { isExpected } from '../../../proto/errors.ts';
 import type { ParamsOf, RpcMethod, RpcPeer } from '../../../proto/rpc.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
+import { applicant, joinTokenOf } from '../enrollment/fixtures.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
 import { listQuery, problemQuery } from '../lists/queries.ts';
 import { observed } from '../liveness/fixtures.ts';
@@ -97,6 +98,8 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'cursor.acknowledge': [managers, { name: 'pager', offset: 0 }],
   'cursor.list': [validTokens, {}],
   'cursor.remove': [managers, { name: 'pager' }],
+  'enrollment.enroll': [servers, { ...applicant('web-2'), clusterId: '' }],
+  'enrollment.renew': [ownNode, { node }],
   'events.history': [ownNode, { node, check: '', sinceMs: 0 }],
   'events.read': [managers, { after: 0, logId: '', filter, cursor: 'mail' }],
   'events.serviceHistory': [managers, { name: 'shop', sinceMs: 0 }],
@@ -104,6 +107,9 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
     [...readers, 'agent', 'otherAgent', 'posingAgent'],
     { filter, text: '', after: 0, before: null, limit: 1 },
   ],
+  'joinToken.create': [managers, { ...joinTokenOf('join'), ttlMs: 1_000 }],
+  'joinToken.list': [managers, {}],
+  'joinToken.revoke': [managers, { id: 'x' }],
   'journal.compare': [ownNode, { ...journal, services: [], checks: [] }],
   'journal.deliver': [ownNode, { ...journal, records: [] }],
   'journal.digest': [ownNode, { ...journal, digest: '' }],

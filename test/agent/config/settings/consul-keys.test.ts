@@ -97,6 +97,11 @@ test.each([
   expect(messages).toEqual([expect.stringContaining(`: warning: ${key}: is a key of Consul that`)]);
 });
 
+test('the error for auto_encrypt names enrollment', async () => {
+  const { messages } = await load({ 'a.json': { auto_encrypt: { tls: true } } });
+  expect(messages).toEqual([expect.stringMatching(/error: .*`rollcall init`.*`rollcall enroll TOKEN`/)]);
+});
+
 test('a protection that is always on causes no warning', async () => {
   const file = { encrypt_verify_incoming: true, encrypt_verify_outgoing: true, disable_remote_exec: true };
   expect((await load({ 'a.json': file })).messages).toEqual([]);

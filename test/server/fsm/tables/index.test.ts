@@ -12,6 +12,7 @@ import {
   viewState,
 } from '../../../../server/fsm/snapshot.ts';
 import { emptyState, type State, type TableName, tableIndex, tables } from '../../../../server/fsm/state.ts';
+import { applicant, hostOf, joinTokenOf, tokenFields } from '../../enrollment/fixtures.ts';
 import { checkOf, FsmHarness, put, serviceOf, turned } from '../../fsm-harness.ts';
 import { operatorSettings } from '../operator-settings.ts';
 
@@ -32,6 +33,10 @@ function filled(): FsmHarness {
   harness.alive('db-2');
   harness.commit({ kind: 'node.left', v: 1, node: 'db-2', life: 1, cause: 'leave' });
   harness.commit({ kind: 'node.reap', v: 1, node: 'db-2', life: 1 });
+  const initial = { host: hostOf('s1', 'server'), joinTokens: [joinTokenOf('join')], ...tokenFields() };
+  harness.commit({ kind: 'enrollment.init', v: 1, ...initial });
+  harness.commit({ kind: 'enrollment.enroll', v: 1, ...applicant('gone'), ...tokenFields() });
+  harness.commit({ kind: 'node.retire', v: 1, node: 'gone', isLeaving: false });
   for (const body of operatorSettings) harness.commit(body);
   harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 1 }, { client: 'c', key: 'k' });
   harness.commit({
@@ -169,7 +174,7 @@ test('a snapshot with rows that are older than its cluster can be restored', () 
 test('a token has the same time left in the cluster that restores it', () => {
   const { before, after } = moved();
   const leftMs = ({ acl, elapsedMs }: State) =>
-    [...acl.tokens.values()].at(-1)!.expiresElapsedMs! - elapsedMs;
+    [...acl.tokens.values()].find(({ expiresMs }) => expiresMs !== null)!.expiresElapsedMs! - elapsedMs;
   expect(leftMs(before)).toBeGreaterThan(0);
   expect(leftMs(after)).toBe(leftMs(before));
 });

@@ -1,0 +1,193 @@
+/** `rollcall init`: prepares the first server of a secure cluster, and prints the commands for the other hosts. */
+import { randomBytes } from 'node:crypto';
+import { Command } from 'commander';
+import {
+  fingerprintOf,
+  formatJoinToken,
+  makeJoinSecret,
+  type Role,
+} from '../../../proto/enrollment/join-token.ts';
+import { hostRandom } from '../../../proto/host-random.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
+import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
+import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
+import { type InitFile, initialServerUses, loadAuthority } from '../enrollment/authority.ts';
+import { HostFiles } from '../enrollment/host-files.ts';
+import {
+  type HostOptions,
+  httpUrlOf,
+  startAdvice,
+  tokenAdvice,
+  withHostOptions,
+} from '../enrollment/host-options.ts';
+import { publicKeyOf } from '../enrollment/own-certificate.ts';
+import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
+import { createCa } from '../tls/x509.ts';
+
+interface Options extends HostOptions, Pick<SharedOptions, 'format'> {
+  readonly datacenter?: string;
+  readonly certificateTtl?: string;
+}
+
+/** The CA cannot be replaced in a running cluster. */
+const caDays = 20 * 365;
+const joinTokenTtlMs = 24 * 3_600_000;
+
+export function command(io: Io): Command {
+  return withFormat(withHostOptions(new Command(), 'datacenter'))
+    .option(
+      '--certificate-ttl <time>',
+      'lifetime of the certificates, which renew themselves (default: 2160h)',
+    )
+    .addHelpText(
+      'after',
+      '\nRun it on one host only. A repetition keeps all keys and prints the commands again.',
+    )
+    .action(async ({ config: configDir, format, certificateTtl, ...flags }: Options) => {
+      const plan = await planEnrollment({ configDir, flags: { ...flags, server: true }, certificateTtl });
+      if (plan.config.ports.server === 0)
+        throw new Exit(exitUsage, 'a join token needs a fixed port: set --server-port');
+      const files = await HostFiles.open(configDir, plan.config.dataDir);
+      await requireFirstServer(files, plan);
+      const init = await files.locked(() => writeFiles(files, plan, certificateTtl));
+      await printResult(files, plan, init, format, io);
+    });
+}
+
+/** A second run must not create a second cluster, or another CA for the first one. */
+async function requireFirstServer(files: HostFiles, { config, exists }: EnrollmentPlan): Promise<void> {
+  const { paths, dataDir } = files;
+  const refuse = (text: string) => new Exit(exitFailed, `${text}. Nothing was changed.`);
+  const hasStarted = (await files.clusterId()) !== '';
+  const init = await readInit(files);
+  if (init === null) {
+    if (hasStarted || (await files.read(paths.ca)) !== null)
+      throw refuse(
+        `this host already belongs to a cluster: for a new one, empty ${dataDir} and remove enrollment.yaml`,
+      );
+    if (exists) {
+      throw refuse(
+        `${files.configDir}/enrollment.yaml is from an earlier cluster, whose keys are not in ${dataDir}: use \`rollcall enroll\` to join it again, or remove that file for a new cluster`,
+      );
+    }
+  } else if (init.host.node !== config.nodeName || init.datacenter !== config.datacenter) {
+    throw refuse(
+      `this host was set up as ${init.host.node} in ${init.datacenter}, and its certificate and tokens are for these names`,
+    );
+  } else if (hasStarted) {
+    for (const path of [
+      paths.ca,
+      paths.caKey,
+      paths.key,
+      paths.gossipKey,
+      paths.agentToken,
+      paths.dnsToken,
+    ]) {
+      if ((await files.read(path)) === null)
+        throw refuse(`${path} is lost: restore it from a backup, or remove this server and enroll it again`);
+    }
+    if ((await files.read(files.adminTokenPath('server'))) === null) {
+      throw refuse(
+        `the cluster has started, and ${files.adminTokenPath('server')} is lost: use the operator token of another server, or \`rollcall acl bootstrap\` as docs/security.md describes`,
+      );
+    }
+  }
+}
+
+async function readInit(files: HostFiles): Promise<InitFile | null> {
+  const text = await files.read(files.paths.init);
+  try {
+    return JSON.parse(text ?? 'null');
+  } catch {
+    throw new Exit(
+      exitFailed,
+      `${files.paths.init} is damaged: remove it if the cluster has started, or else empty ${files.dataDir}`,
+    );
+  }
+}
+
+async function writeFiles(
+  files: HostFiles,
+  plan: EnrollmentPlan,
+  certificateTtl: string | undefined,
+): Promise<InitFile> {
+  const { paths } = files;
+  const { key, secretHashes } = await files.secrets('server');
+  const host = {
+    node: plan.config.nodeName,
+    role: 'server',
+    publicKey: publicKeyOf(key),
+    secretHashes,
+  } as const;
+  const { datacenter } = plan.config;
+  let init = await readInit(files);
+  // After the first start the servers have the tokens, and this file no longer changes them.
+  if (init === null || (await files.clusterId()) === '') {
+    const random = hostRandom();
+    const joinSecrets = { server: makeJoinSecret(random), client: makeJoinSecret(random) };
+    const isUsable = init !== null && init.expiresMs > Date.now();
+    init = { joinSecrets, expiresMs: Date.now() + joinTokenTtlMs, ...(isUsable && init), host, datacenter };
+    await files.write(paths.init, JSON.stringify(init, null, 2));
+  }
+  if ((await files.read(paths.ca)) === null) {
+    const ca = await createCa('rollcall cluster CA', caDays);
+    await files.write(paths.caKey, ca.key);
+    await files.write(paths.ca, ca.cert);
+  }
+  await files.readOrCreate(paths.gossipKey, () => randomBytes(32).toString('base64'));
+  const text = plan.textWith({ join: null, certificateTtl });
+  if (text !== null || (await files.read(paths.certificate)) === null) {
+    const enrollment = { directory: paths.directory, certificateTtlMs: plan.certificateTtlMs };
+    const authority = await loadAuthority({ ...plan.config, enrollment });
+    await files.write(paths.certificate, await authority.issue(host));
+  }
+  await files.writeConfiguration(text);
+  return init;
+}
+
+async function printResult(
+  files: HostFiles,
+  { config }: EnrollmentPlan,
+  init: InitFile,
+  format: string,
+  io: Io,
+) {
+  const caFingerprint = fingerprintOf((await files.read(files.paths.ca))!);
+  const servers = [formatAddress({ host: config.advertise.host, port: config.ports.server })];
+  const tokenFor = (role: Role) =>
+    formatJoinToken({ role, caFingerprint, servers, secret: init.joinSecrets[role] });
+  const isValid = init.expiresMs > Date.now();
+  const expires = `${new Date(init.expiresMs).toISOString().slice(0, 19)}Z`;
+  const tokens = await tokenAdvice(files, config, 'server', io);
+  if (format === 'json') {
+    return printJson(io, {
+      Node: config.nodeName,
+      Changed: files.hasChanged,
+      OperatorTokenFile: files.adminTokenPath('server'),
+      ServerToken: isValid ? tokenFor('server') : '',
+      ClientToken: isValid ? tokenFor('client') : '',
+      Expires: expires,
+    });
+  }
+  const url = httpUrlOf(config);
+  const paragraphs = [
+    files.hasChanged
+      ? `${config.nodeName} is the first server of the cluster. Its configuration is ${files.configDir}/enrollment.yaml.\n`
+      : `${config.nodeName} is already set up as the first server. Nothing was changed.\n`,
+    await startAdvice(files, files.hasChanged),
+    ...(isValid
+      ? [
+          `On two or four more servers, run as root (or with --config and --data-dir):\n\n  rollcall enroll ${tokenFor('server')}\n`,
+          `On every other host:\n\n  rollcall enroll ${tokenFor('client')}\n`,
+          `Both tokens are secrets. They expire at ${expires}; the first is for ${initialServerUses} hosts, and gives all rights.\n\`rollcall join-token\` shows whether they still work, revokes them, and creates new ones.\n`,
+        ]
+      : ['The first join tokens have expired. For further hosts, run `rollcall join-token create`.\n']),
+    tokens,
+    ...(url === null
+      ? []
+      : [
+          `To log in to the web page, open ${url}/ui (from elsewhere through an SSH tunnel) and paste that token.\n`,
+        ]),
+  ];
+  await io.print(paragraphs.join('\n'));
+}

@@ -1,0 +1,92 @@
+/** The options and the closing text that `rollcall init` and `rollcall enroll` have in common. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { Command } from 'commander';
+import type { Role } from '../../../proto/enrollment/join-token.ts';
+import { formatAddress, isUnspecified } from '../../../proto/text/address.ts';
+import type { AgentConfig } from '../../config/agent-config.ts';
+import type { AgentFlags } from '../../config/sources/flags.ts';
+import { lockOwner } from '../../host/folder-lock.ts';
+import { withAgentFlags } from '../commands/agent.ts';
+import { defaultHttpAddress } from '../http-api.ts';
+import type { Io } from '../terminal.ts';
+import type { HostFiles } from './host-files.ts';
+import { defaultConfigDir, linkLocalTokens } from './local-tokens.ts';
+
+const hostFlags = [
+  'node',
+  'bind',
+  'advertise',
+  'client',
+  'httpPort',
+  'dnsPort',
+  'serfPort',
+  'serverPort',
+] as const;
+
+export interface HostOptions extends Pick<AgentFlags, (typeof hostFlags)[number] | 'dataDir'> {
+  readonly config: string;
+}
+
+/** `more` are further options of `rollcall agent`, by their attribute names. */
+export function withHostOptions(command: Command, ...more: Array<keyof AgentFlags>): Command {
+  command
+    .option('-c, --config <folder>', 'configuration directory', (path) => resolve(path), defaultConfigDir)
+    .option(
+      '--data-dir <folder>',
+      'data directory (default: data_dir of the configuration, or /var/lib/rollcall)',
+    );
+  const names: readonly string[] = [...hostFlags, ...more];
+  for (const option of withAgentFlags(new Command()).options)
+    if (names.includes(option.attributeName())) command.addOption(option);
+  return command;
+}
+
+/** The URL of the HTTP API for commands on this host; null if it is off or has no fixed port. */
+export function httpUrlOf({ clientHosts, ports }: AgentConfig): string | null {
+  const host = clientHosts.some((each) => each === '127.0.0.1' || isUnspecified(each))
+    ? '127.0.0.1'
+    : clientHosts[0]!;
+  return ports.http > 0 ? `http://${formatAddress({ host, port: ports.http })}` : null;
+}
+
+/** How to start the agent. `needsRestart`: one that runs already has other keys or settings. */
+export async function startAdvice(files: HostFiles, needsRestart: boolean): Promise<string> {
+  const hasService = files.configDir === defaultConfigDir && existsSync('/run/systemd/system');
+  if ((await lockOwner(files.dataDir)) === null) {
+    const start = hasService
+      ? 'sudo systemctl enable --now rollcall'
+      : `rollcall agent --config ${quoted(files.configDir)}`;
+    return `Start the agent:\n\n  ${start}\n`;
+  }
+  if (!needsRestart) return 'The agent is running.\n';
+  return `The agent is running with its old files. Restart it${hasService ? ':\n\n  sudo systemctl restart rollcall' : '.'}\n`;
+}
+
+/** Makes commands find the tokens of this host, and returns a text that says how they do. */
+export async function tokenAdvice(
+  files: HostFiles,
+  config: AgentConfig,
+  role: Role,
+  io: Io,
+): Promise<string> {
+  const url = httpUrlOf(config);
+  const path = files.adminTokenPath(role);
+  const what =
+    role === 'server'
+      ? 'The operator token, which has all rights,'
+      : "The token of this host's administrator";
+  if (url === null) return `${what} is in ${path}.\n`;
+  const isFound = await linkLocalTokens(files.configDir, url, io);
+  const variables = [
+    ...(url === defaultHttpAddress ? [] : [`ROLLCALL_HTTP_ADDR=${quoted(new URL(url).host)}`]),
+    ...(isFound ? [] : [`ROLLCALL_HTTP_TOKEN_FILE=${quoted(path)}`]),
+  ];
+  const user = process.geteuid?.() === 0 ? 'root' : 'this user';
+  const how = variables.length === 0 ? '.' : ` after:\n\n  export ${variables.join(' ')}`;
+  return `${what} is in ${path}.\nCommands that ${user} runs on this host use it${how}\n`;
+}
+
+function quoted(word: string): string {
+  return /^[\w./:@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

@@ -1,0 +1,69 @@
+/**
+ * The tokens that `rollcall init` and `rollcall enroll` leave in the configuration directory for the person who ran them, and how
+ * commands find them. A token is sent only to the address of the agent that it was made for: any other agent could keep it.
+ */
+import { readFileSync } from 'node:fs';
+import { mkdir, rm, symlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { Role } from '../../../proto/enrollment/join-token.ts';
+import { defaultHttpAddress } from '../http-api.ts';
+import type { Io } from '../terminal.ts';
+
+export const defaultConfigDir = '/etc/rollcall.d';
+
+export const adminTokenNames: Readonly<Record<Role, string>> = {
+  server: 'operator.token',
+  client: 'admin.token',
+};
+export const recoveryTokenName = 'recovery.token';
+
+/** `recovery` works only for the agent itself, but also while no server answers. */
+export type LocalToken = 'admin' | 'recovery';
+
+/** `base` is the URL of the agent. '' if there is no such token, or this user may not read it. */
+export function findLocalToken(kind: LocalToken, base: string, { env }: Pick<Io, 'env'>): string {
+  const folders = [
+    linkPath(base, env),
+    addressOf(base) === addressOf(defaultHttpAddress) ? defaultConfigDir : null,
+  ];
+  const names = kind === 'recovery' ? [recoveryTokenName] : Object.values(adminTokenNames);
+  for (const path of folders.flatMap((folder) =>
+    folder === null ? [] : names.map((name) => join(folder, name)),
+  )) {
+    try {
+      return readFileSync(path, 'utf8').trim();
+    } catch {
+      // The request is then sent without a token, and its error says how to give one.
+    }
+  }
+  return '';
+}
+
+/** Makes `findLocalToken` find the tokens in `configDir`. Returns false if that is not possible, such as without a home directory. */
+export async function linkLocalTokens(
+  configDir: string,
+  base: string,
+  { env }: Pick<Io, 'env'>,
+): Promise<boolean> {
+  const link = linkPath(base, env);
+  const isDefault = configDir === defaultConfigDir && base === defaultHttpAddress;
+  if (link === null) return isDefault;
+  try {
+    await rm(link, { force: true });
+    if (isDefault) return true;
+    await mkdir(dirname(link), { recursive: true, mode: 0o700 });
+    await symlink(configDir, link);
+    return true;
+  } catch {
+    return isDefault;
+  }
+}
+
+function linkPath(base: string, env: Io['env']): string | null {
+  const home = env.XDG_CONFIG_HOME || (env.HOME && join(env.HOME, '.config'));
+  return home ? join(home, 'rollcall', 'agents', addressOf(base)) : null;
+}
+
+function addressOf(base: string): string {
+  return base.replace(/^https?:\/\//, '').replace(/^localhost:/, '127.0.0.1:');
+}

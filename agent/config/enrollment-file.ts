@@ -1,0 +1,194 @@
+/** `enrollment.yaml`, the configuration file that `rollcall init` and `rollcall enroll` write. Values that were added by hand stay. */
+import { readdir } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { stringify } from 'yaml';
+import { ExpectedError } from '../../proto/errors.ts';
+import { isRecord } from '../../proto/type-guards.ts';
+import { enrollmentFiles } from '../enrollment/files.ts';
+import type { AgentConfig } from './agent-config.ts';
+import { loadConfig, readTree } from './load.ts';
+import { formatProblem, type Problem, Problems } from './problems.ts';
+import { toMs } from './settings/value-types.ts';
+import { readConfigFiles } from './sources/files.ts';
+import { type AgentFlags, flagLayer, flagsIn } from './sources/flags.ts';
+import { mergeLayers } from './sources/merge.ts';
+import { formatPlace, fromPlain, type SourceObject, toPlain, valueAt } from './sources/source-tree.ts';
+
+export const enrollmentFileName = 'enrollment.yaml';
+const ttlPath = ['enrollment', 'certificate_ttl'];
+const defaultDataDir = '/var/lib/rollcall';
+
+const heading = `# Written by \`rollcall init\` or \`rollcall enroll\`. Put checks and other settings into other files of this folder.
+# If the files that it names are lost, run \`rollcall force-leave NODE\` and \`rollcall join-token create\` on a server, and enroll again.
+`;
+
+/** Keys that other files must not have, or the host would not be what it enrolled as. */
+const reservedKeys = [
+  ...['encrypt', 'bootstrap', 'bootstrap_expect', 'tls.internal_rpc', 'enrollment.directory'],
+  ...['agent', 'dns', 'agent_recovery', 'agent_master'].map((name) => `acl.tokens.${name}`),
+];
+
+type Settings = Readonly<Record<string, unknown>>;
+
+export interface EnrollmentPlan {
+  /** What the agent will use, except for keys and tokens. */
+  readonly config: AgentConfig & { readonly dataDir: string };
+  readonly certificateTtlMs: number;
+  /** Whether the file exists. */
+  readonly exists: boolean;
+  /** The new text of the file; null if it has these settings already. */
+  textWith(cluster: ClusterSettings): string | null;
+}
+
+export interface ClusterSettings {
+  /** Gossip addresses of servers. Null for the first server, which creates the cluster. Undefined: as before. */
+  readonly join: readonly string[] | null | undefined;
+  /** Of the certificates that a server signs, such as `2160h`. Default: as before. */
+  readonly certificateTtl?: string | undefined;
+}
+
+export interface PlanRequest {
+  readonly configDir: string;
+  /** They replace those of an earlier run. `server` must be given. */
+  readonly flags: AgentFlags;
+  /** Used if the host has no address, or several, that the agent would choose. */
+  readonly fallbackAdvertise?: string | undefined;
+  readonly certificateTtl?: string | undefined;
+}
+
+/** Writes nothing. Rejects with BAD_REQUEST if the agent would not start with the other files of the folder and these flags. */
+export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPlan> {
+  const { own, others, paths } = await readFolder(request.configDir);
+  let flags = { ...(own && flagsIn(own)), ...request.flags };
+  if (flags.dataDir !== undefined) flags.dataDir = resolve(flags.dataDir);
+  else if (valueAt(others, ['data_dir']) === undefined) flags.dataDir = defaultDataDir;
+  requireAgreement(others, flags, own === undefined);
+  const ownTtl = own && valueAt(own, ttlPath);
+  const ttl = request.certificateTtl ?? (ownTtl && String(toPlain(ownTtl)));
+  const extra = ttl === undefined ? undefined : ttlLayer(ttl);
+  let loaded = await loadConfig({ paths, flags, extra });
+  const lacksAddress = loaded.problems.some(({ message }) => message.includes('set advertise_addr'));
+  if (lacksAddress && request.fallbackAdvertise !== undefined) {
+    flags = { ...flags, advertise: request.fallbackAdvertise };
+    loaded = await loadConfig({ paths, flags, extra });
+  }
+  const { config, problems } = loaded;
+  if (config === null) throw errorOf(problems);
+  const dataDir = config.dataDir!;
+  const before = own && (toPlain(own) as Settings);
+  // The certificate and the tokens are for this name, whatever the host is called later.
+  const ofFlags = toPlain(flagLayer({ ...flags, node: config.nodeName })) as Settings;
+  return {
+    config: { ...config, dataDir },
+    certificateTtlMs: toMs(String(toPlain(valueAt(loaded.tree, ttlPath)!))),
+    exists: own !== undefined,
+    textWith(cluster) {
+      const kept = { ...before };
+      if (cluster.join) delete kept.bootstrap_expect;
+      const settings = merged(merged(kept, ofFlags), clusterSettings(dataDir, cluster));
+      return isDeepStrictEqual(settings, before) ? null : heading + stringify(settings, { lineWidth: 0 });
+    },
+  };
+}
+
+async function readFolder(folder: string) {
+  const problems = new Problems();
+  const exists = await readdir(folder).then(
+    () => true,
+    (error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return false;
+      throw new ExpectedError(
+        'BAD_REQUEST',
+        `--config must be a directory that you can read: ${error.message}`,
+      );
+    },
+  );
+  const files = exists ? await readConfigFiles([folder], problems) : [];
+  const trees = files.map((file) => ({ path: file.path, tree: readTree(file, problems) }));
+  if (problems.failed) throw errorOf(problems.sorted([]));
+  const ownPath = join(folder, enrollmentFileName);
+  // Files of other programs are skipped in a folder, but would be errors if they were named.
+  const others = trees.filter(({ path, tree }) => path !== ownPath && tree!.entries.size > 0);
+  return {
+    own: trees.find(({ path }) => path === ownPath)?.tree,
+    others: mergeLayers([flagLayer({}), ...others.map(({ tree }) => tree!)]),
+    paths: others.map(({ path }) => path),
+  };
+}
+
+/** Of two files the later name wins, which nobody expects here. After the first run, an operator may override what was written. */
+function requireAgreement(others: SourceObject, flags: AgentFlags, isFirstRun: boolean): void {
+  const refuse = (key: string, reason: string) => {
+    const place = formatPlace(valueAt(others, key.split('.'))!.at);
+    throw new ExpectedError('BAD_REQUEST', `${place}: ${key} ${reason}: remove it there`);
+  };
+  const secure = { acl: { enabled: true, default_policy: 'deny' } };
+  for (const [key, wanted] of leavesOf({
+    ...(toPlain(flagLayer(flags)) as Settings),
+    ...(isFirstRun && secure),
+  })) {
+    const found = valueAt(others, key.split('.'));
+    if (found === undefined) continue;
+    const given = key === 'data_dir' ? resolve(String(toPlain(found))) : toPlain(found);
+    if (String(given).toLowerCase() !== String(wanted).toLowerCase())
+      refuse(key, `must be ${wanted} for this command`);
+  }
+  const reserved = reservedKeys.find((key) => valueAt(others, key.split('.')) !== undefined);
+  if (isFirstRun && reserved !== undefined) refuse(reserved, 'is for a cluster that is set up by hand');
+}
+
+function clusterSettings(dataDir: string, { join, certificateTtl }: ClusterSettings): Settings {
+  const files = enrollmentFiles(dataDir);
+  const secret = (path: string) => `\${file:${path}}`;
+  return {
+    ...(join === null ? { bootstrap_expect: 1 } : join && { retry_join: join }),
+    enrollment: { directory: files.directory, ...(certificateTtl && { certificate_ttl: certificateTtl }) },
+    encrypt: secret(files.gossipKey),
+    tls: {
+      internal_rpc: {
+        ca_file: files.ca,
+        cert_file: files.certificate,
+        key_file: files.key,
+        verify_incoming: true,
+        verify_outgoing: true,
+        verify_server_hostname: true,
+      },
+    },
+    acl: {
+      enabled: true,
+      default_policy: 'deny',
+      tokens: {
+        agent: secret(files.agentToken),
+        dns: secret(files.dnsToken),
+        agent_recovery: secret(files.recoveryToken),
+      },
+    },
+  };
+}
+
+function ttlLayer(ttl: string): SourceObject {
+  const at = { file: '--certificate-ttl', line: 0, column: 0 };
+  return fromPlain({ enrollment: { certificate_ttl: ttl } }, at) as SourceObject;
+}
+
+/** Unlike in `mergeLayers`, a list replaces the earlier one. */
+function merged(earlier: Settings, later: Settings): Settings {
+  const result = { ...earlier };
+  for (const [key, value] of Object.entries(later)) {
+    const before = result[key];
+    result[key] = isRecord(before) && isRecord(value) ? merged(before, value) : value;
+  }
+  return result;
+}
+
+function leavesOf(settings: Settings, prefix = ''): Array<[key: string, value: unknown]> {
+  return Object.entries(settings).flatMap(([key, value]) =>
+    isRecord(value) ? leavesOf(value, `${prefix}${key}.`) : [[prefix + key, value]],
+  );
+}
+
+function errorOf(problems: readonly Problem[]): ExpectedError {
+  const errors = problems.filter(({ level }) => level === 'error');
+  return new ExpectedError('BAD_REQUEST', errors.map(formatProblem).join('\n'));
+}

@@ -1,0 +1,58 @@
+/** The `enrollment` block, which `rollcall init` and `rollcall enroll` write. */
+import { resolve as resolvePath } from 'node:path';
+import { z } from 'zod';
+import { parseDuration } from '../../../proto/text/duration.ts';
+import type { Problems } from '../problems.ts';
+import { block, combined, value } from '../setting.ts';
+import { placeOfKey, type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
+import { resolveTls } from './tls.ts';
+import { duration, toMs } from './value-types.ts';
+
+const ttlMsMax = 366 * 24 * 3_600_000;
+
+export const enrollmentSettings = {
+  /** Null: this host was not enrolled, and its certificate is not renewed. */
+  enrollment: combined({
+    key: 'enrollment',
+    from: block('enrollment', 'Written by `rollcall init` and `rollcall enroll`.', {
+      directory: value({
+        key: 'enrollment.directory',
+        description:
+          'Folder with the keys of this host. The agent then renews the cert_file of tls.internal_rpc, and a server enrolls other hosts.',
+        schema: z.string().min(1),
+      }),
+      certificateTtlMs: value({
+        key: 'enrollment.certificate_ttl',
+        description:
+          'Lifetime of the certificates that this server signs. They are renewed after a third of it.',
+        schema: duration(10_000, '10s').refine((text) => {
+          const parsed = parseDuration(text);
+          return !parsed.ok || parsed.ms <= ttlMsMax;
+        }, 'must be at most 8784h (366 days)'),
+        default: '2160h',
+        convert: toMs,
+      }),
+    }),
+    convert: ({ directory, certificateTtlMs }, { folder }) =>
+      directory === undefined ? null : { directory: resolvePath(folder, directory), certificateTtlMs },
+    reload: 'restart',
+  }),
+};
+
+/** Enrolled hosts rely on all of these. Call it for complete configurations only. */
+export function checkEnrollment(tree: SourceObject, problems: Problems): void {
+  const path = ['enrollment', 'directory'];
+  if (valueAt(tree, path) === undefined) return;
+  const tls = resolveTls(tree, '/');
+  const acl = valueAt(tree, ['acl', 'enabled']);
+  const needs = {
+    encrypt: valueAt(tree, ['encrypt']) !== undefined,
+    'acl.enabled': acl !== undefined && toPlain(acl) === true,
+    'tls.internal_rpc with cert_file, verify_incoming and verify_server_hostname':
+      tls !== null && tls.certFile !== '' && tls.verifyIncoming && tls.verifyServerHostname,
+  };
+  const missing = Object.entries(needs).flatMap(([what, isThere]) => (isThere ? [] : [what]));
+  if (missing.length === 0) return;
+  const message = `needs ${missing.join(' and ')}; if the files of this folder are lost, run \`rollcall enroll\` again`;
+  problems.error(placeOfKey(tree, path), path, message);
+}

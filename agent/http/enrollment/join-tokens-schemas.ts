@@ -1,0 +1,42 @@
+/** Schemas and descriptions of the routes in `join-tokens.ts`. */
+import { z } from 'zod';
+import { roles } from '../../../proto/enrollment/join-token.ts';
+import { duration } from '../../../proto/schema/definitions/duration.ts';
+import { joinTokenMsMax } from '../../../proto/schema/rpc/enrollment.ts';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+export const joinTokenBody = z.strictObject({
+  role: z.enum(roles),
+  ttl: duration.refine(
+    (ms) => ms >= 1_000 && ms <= joinTokenMsMax,
+    'must be between 1s and 8784h (366 days)',
+  ),
+  max_uses: z.int().min(1, 'must be at least 1; leave it out for any number of hosts').optional(),
+  description: text.max(256).default(''),
+});
+
+const joinToken = z.object({
+  ID: text,
+  Role: z.enum(roles),
+  State: z.enum(['valid', 'expired', 'used', 'revoked']),
+  Uses: count,
+  MaxUses: count.nullable().describe('Null: any number of hosts.'),
+  Expires: text,
+  Description: text,
+});
+export type ApiJoinToken = JsonOf<typeof joinToken>;
+
+const createdJoinToken = joinToken.extend({
+  Token: text.describe('For `rollcall enroll`; shown only here.'),
+});
+export type CreatedJoinToken = JsonOf<typeof createdJoinToken>;
+
+export const operations = {
+  'GET /v1/join-tokens': {
+    summary: 'The tokens with which hosts enroll, without their secrets.',
+    answer: z.array(joinToken),
+  },
+  'PUT /v1/join-tokens': { summary: 'Create a join token.', body: joinTokenBody, answer: createdJoinToken },
+  'DELETE /v1/join-tokens/{id}': { summary: 'Revoke a join token. Hosts that have enrolled with it stay.' },
+} satisfies Operations;

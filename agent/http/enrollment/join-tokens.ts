@@ -1,0 +1,56 @@
+/** `/v1/join-tokens`: the tokens with which hosts enroll. */
+import { hashSecret } from '../../../proto/acl/secret.ts';
+import { formatJoinToken, makeJoinSecret } from '../../../proto/enrollment/join-token.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
+import type { ListedJoinToken } from '../../../proto/rpc.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
+import { parseBody } from '../body.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, empty, json } from '../response.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { ApiJoinToken, CreatedJoinToken } from './join-tokens-schemas.ts';
+
+const schemas = lazyImport(() => import('./join-tokens-schemas.ts'));
+
+export const joinTokenRoutes = defineRoutes(schemas, {
+  'GET /v1/join-tokens': { access: 'acl:read', handler: list },
+  'PUT /v1/join-tokens': { access: 'acl:write', handler: create },
+  'DELETE /v1/join-tokens/{id}': { access: 'acl:write', handler: revoke },
+});
+
+async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiJoinToken[]>> {
+  return json((await rpc.call('joinToken.list', {})).tokens.map(tokenJson));
+}
+
+async function create(
+  request: ApiRequest,
+  { rpc, random }: RouteContext,
+): Promise<ApiResponse<CreatedJoinToken>> {
+  const { role, ttl, max_uses, description } = await parseBody(request, (await schemas()).joinTokenBody);
+  const secret = makeJoinSecret(random);
+  const { token, ...cluster } = await rpc.call('joinToken.create', {
+    secretHash: hashSecret(secret),
+    role,
+    description,
+    ttlMs: Math.round(ttl),
+    usesMax: max_uses ?? null,
+  });
+  return json({ ...tokenJson(token), Token: formatJoinToken({ role, secret, ...cluster }) });
+}
+
+async function revoke(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+  await rpc.call('joinToken.revoke', { id: request.required('Missing join token id') });
+  return empty();
+}
+
+function tokenJson(token: ListedJoinToken): ApiJoinToken {
+  return {
+    ID: token.id,
+    Role: token.role,
+    State: token.state,
+    Uses: token.uses,
+    MaxUses: token.usesMax,
+    Expires: isoTime(token.expiresMs),
+    Description: token.description,
+  };
+}

@@ -1,0 +1,46 @@
+/** The certificate authority of a cluster that was set up with `rollcall init`, as a server uses it. */
+import type { Role } from '../../proto/enrollment/join-token.ts';
+import { ExpectedError } from '../../proto/errors.ts';
+import type { Random } from '../../proto/host.ts';
+import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
+import { HandshakeError } from '../../proto/rpc/handshake/handshake-error.ts';
+import type { EnrolledNode, InitialEnrollment } from '../../proto/schema/rpc/enrollment.ts';
+import { makeUuid } from '../../proto/text/uuid.ts';
+import type { EnrollmentState } from '../fsm/enrollment-state.ts';
+
+export interface Authority {
+  /** The certificate of the CA and its private key, as PEM. */
+  readonly ca: string;
+  readonly caKey: string;
+  readonly datacenter: string;
+  readonly certificateTtlMs: number;
+  /** Null on all servers but the first. */
+  readonly initial: InitialEnrollment | null;
+  /** Resolves with PEM. `publicKey` is the SubjectPublicKeyInfo of a P-256 key, in base64. */
+  issue(subject: { node: string; role: Role; publicKey: string }): Promise<string>;
+}
+
+export function makeAccessorIds(random: Random): EnrolledNode['accessorIds'] {
+  return { agent: makeUuid(random), dns: makeUuid(random), admin: makeUuid(random) };
+}
+
+/** Throws NO_LEADER in the moment between the first election and the first write, so that the caller tries again. */
+export function requireInitialized(state: Readonly<EnrollmentState>): void {
+  if (!state.isInitialized) throw new ExpectedError('NO_LEADER', 'the first server is still starting');
+}
+
+/** Throws a `HandshakeError` if the certificate is that of a removed node or of another one. `state` is null outside of a cluster. */
+export function checkCertificate(
+  state: Readonly<EnrollmentState> | null,
+  node: string,
+  { publicKey, enrolledAs }: PeerCertificate,
+): void {
+  const revoked = state?.revokedKeys.get(publicKey);
+  if (revoked !== undefined) {
+    const text = `${revoked.node} was removed from the cluster, and its certificate is revoked: to add the host again, run \`rollcall join-token create\` on a server and \`rollcall enroll TOKEN\` on the host`;
+    throw new HandshakeError('tls', 'NODE_REMOVED', text);
+  }
+  if (enrolledAs === null || enrolledAs === node) return;
+  const text = `${JSON.stringify(node)} showed the certificate of ${enrolledAs}: each host needs its own \`rollcall enroll\``;
+  throw new HandshakeError('tls', 'PROTOCOL', text);
+}

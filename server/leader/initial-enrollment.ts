@@ -1,0 +1,15 @@
+/** On the first server: writes the tokens that `rollcall init` has prepared and printed before the cluster existed. */
+import { retryUntilDone } from '../../proto/tasks.ts';
+import { makeAccessorIds } from '../enrollment/authority.ts';
+import type { LeaderContext } from './context.ts';
+
+export async function writeInitialEnrollment(leader: LeaderContext, signal: AbortSignal): Promise<void> {
+  const { clock, random, datacenter, state, propose, initialEnrollment } = leader;
+  if (initialEnrollment === undefined) return;
+  await retryUntilDone({ clock, signal, intervalMs: 1_000, firstMs: 0 }, async () => {
+    if (state().isInitialized) return true;
+    const accessorIds = makeAccessorIds(random);
+    await propose({ kind: 'enrollment.init', v: 1, ...initialEnrollment, accessorIds, datacenter });
+    return true;
+  });
+}

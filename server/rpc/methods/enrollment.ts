@@ -1,0 +1,113 @@
+/** Join tokens, enrollment and the renewal of certificates. */
+import { isDeepStrictEqual } from 'node:util';
+import { fingerprintOf, joinTokenId } from '../../../proto/enrollment/join-token.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
+import {
+  enrollmentRpc,
+  type JoinTokenRow,
+  type ListedJoinToken,
+} from '../../../proto/schema/rpc/enrollment.ts';
+import { type Authority, makeAccessorIds, requireInitialized } from '../../enrollment/authority.ts';
+import { isRepetition, joinTokenState, refusalOf } from '../../fsm/enrollment-rules.ts';
+import { defineMethods, leaderRead } from '../method.ts';
+import type { MethodContext } from './context.ts';
+
+/** More addresses would make a token too long to copy. */
+const addressesMax = 5;
+
+// A join token creates ACL tokens, and one for a server gives all rights. So `operator:write` is not enough.
+export const enrollmentMethods = defineMethods(enrollmentRpc, {
+  'joinToken.create': {
+    access: 'acl:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ ttlMs, ...draft }, { context, consensus: { raftNode } }) => {
+      const { ca } = authorityOf(context);
+      const nowMs = context.clock.wallMs();
+      const token = { ...draft, expiresMs: nowMs + ttlMs };
+      await raftNode.propose({ kind: 'joinToken.create', v: 1, token });
+      const { addresses } = raftNode.status().membership;
+      const servers = [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
+      return {
+        token: listed({ ...token, uses: 0, isRevoked: false }, nowMs),
+        caFingerprint: fingerprintOf(ca),
+        servers: servers.slice(0, addressesMax),
+      };
+    },
+  },
+  'joinToken.list': {
+    access: 'acl:read',
+    ...leaderRead,
+    handle: (_, { context, consensus }) => {
+      const nowMs = context.clock.wallMs();
+      return { tokens: [...consensus.fsm.state.joinTokens.values()].map((row) => listed(row, nowMs)) };
+    },
+  },
+  'joinToken.revoke': {
+    access: 'acl:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ id }, { consensus }) => {
+      await consensus.raftNode.propose({ kind: 'joinToken.revoke', v: 1, id });
+      return {};
+    },
+  },
+  'enrollment.enroll': {
+    access: 'servers',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    readBarrier: 'default',
+    handle: async ({ clusterId, ...applicant }, { context, consensus: { raftNode, fsm, identity } }) => {
+      const { datacenter } = authorityOf(context);
+      const { state } = fsm;
+      requireInitialized(state);
+      const refusal = refusalOf(state, applicant, context.clock.wallMs());
+      if (refusal?.outcome === 'refused') return { refusal };
+      const { host } = applicant;
+      const formerly = host.role === 'client' ? (identity.formerly ?? []) : [];
+      if (!['', identity.clusterId, ...formerly].includes(clusterId)) {
+        const text =
+          'the data directory of this host belongs to another cluster: empty it, or choose another --data-dir';
+        throw new ExpectedError('BAD_REQUEST', text);
+      }
+      if (refusal !== null) return { refusal };
+      const isKnown = Object.values(host.secretHashes).every((hash) => state.acl.accessors.has(hash));
+      const isSame =
+        isKnown && isDeepStrictEqual(state.enrolledNodes.get(host.node)?.secretHashes, host.secretHashes);
+      if (isSame && isRepetition(state, applicant)) return { refusal: null };
+      const accessorIds = makeAccessorIds(context.random);
+      const result = await raftNode.propose({
+        kind: 'enrollment.enroll',
+        v: 1,
+        ...applicant,
+        accessorIds,
+        datacenter,
+      });
+      return { refusal: result.refusal };
+    },
+  },
+  // The certificate is of no use without the private key that the host has enrolled. Servers sign their own.
+  'enrollment.renew': {
+    access: ({ node }, { caller }) => caller.access().require('node:write', node),
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: async ({ node }, { context, consensus }) => {
+      const authority = authorityOf(context);
+      const row = consensus.fsm.state.enrolledNodes.get(node);
+      if (row?.role !== 'client')
+        throw new ExpectedError('NOT_FOUND', `${node} is not an enrolled client agent`);
+      return { certificate: await authority.issue(row) };
+    },
+  },
+});
+
+function authorityOf({ authority, name }: MethodContext): Authority {
+  if (authority !== null) return authority;
+  const text = `the server ${name} was not set up with \`rollcall init\` or \`rollcall enroll\`, so it has no join tokens and signs no certificates`;
+  throw new ExpectedError('BAD_REQUEST', text);
+}
+
+function listed(row: JoinTokenRow, nowMs: number): ListedJoinToken {
+  const { secretHash, isRevoked: _, ...shown } = row;
+  return { ...shown, id: joinTokenId(secretHash), state: joinTokenState(row, nowMs) };
+}

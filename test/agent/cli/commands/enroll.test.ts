@@ -1,0 +1,307 @@
+/** `rollcall init` and `rollcall enroll` against the real port of a server, whose leader is replaced by a function. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import tls from 'node:tls';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { publicKeyOf } from '../../../../agent/cli/enrollment/own-certificate.ts';
+import { createCa, issueNodeCertificate } from '../../../../agent/cli/tls/x509.ts';
+import { loadConfig } from '../../../../agent/config/load.ts';
+import { enrollmentByte, type Refusal } from '../../../../proto/enrollment/exchange.ts';
+import { fingerprintOf, formatJoinToken, type Role } from '../../../../proto/enrollment/join-token.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { dialTcp } from '../../../../proto/rpc/tcp.ts';
+import { type TlsMaterial, tlsNetwork } from '../../../../proto/rpc/tls.ts';
+import type { ParamsOf } from '../../../../proto/rpc.ts';
+import { EnrollmentSessions, sessionsPerAddressMax } from '../../../../server/enrollment/sessions.ts';
+import { silent } from '../../../server/fakes.ts';
+import { fakeAgent, rollcall } from '../harness.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'rollcall-enroll-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+/** Uses the key of the CA for the server too. */
+async function makeCa() {
+  const { cert: ca, key } = await createCa('CA', 10);
+  const authority = { cert: new X509Certificate(ca), key: createPrivateKey(key) };
+  const issue = (subject: { node: string; role: Role; publicKey: string }) =>
+    issueNodeCertificate(authority, { ...subject, datacenter: 'dc1', ttlMs: 86_400_000 });
+  const pairOf = async (node: string, role: Role) => ({
+    ca,
+    key,
+    cert: await issue({ node, role, publicKey: publicKeyOf(key) }),
+  });
+  return { ca, key, issue, pairOf };
+}
+const [own, foreign] = [await makeCa(), await makeCa()];
+
+async function startServer({ pair = own.pairOf('s1', 'server'), ca = own.ca, aheadMs = 0 } = {}) {
+  const leader = {
+    requests: [] as Array<ParamsOf<'enrollment.enroll'>>,
+    answer: (): Refusal | null => null,
+  };
+  const sessions = new EnrollmentSessions({
+    authority: {
+      ca,
+      caKey: own.key,
+      datacenter: 'dc1',
+      certificateTtlMs: 86_400_000,
+      initial: null,
+      issue: own.issue,
+    },
+    // No session ends by a timeout.
+    clock: { nowMs: () => 0, after: () => ({ cancel() {} }), wallMs: () => Date.now() + aheadMs },
+    logger: silent,
+    gossip: { members: () => [] },
+    isServer: () => true,
+    rpc: () => ({
+      call: async (_, params) => {
+        leader.requests.push(params as never);
+        return { refusal: leader.answer() } as never;
+      },
+    }),
+    keys: () => [Buffer.alloc(32, 1)],
+    onBug: (error) => expect.unreachable(String(error)),
+  });
+  const rules = { verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true, ciphers: '' };
+  const material: TlsMaterial = { ...(await pair), ...rules, serverNames: ['x'], minVersion: 'TLSv1.2' };
+  const listener = await tlsNetwork(() => material).listen(
+    { host: '127.0.0.1', port: 0 },
+    (stream) => stream.destroy(),
+    () => {},
+    (stream) => void sessions.accept(stream),
+  );
+  onTestFinished(() => {
+    sessions.stop();
+    void listener.close();
+  });
+  const servers = [`127.0.0.1:${listener.address.port}`];
+  const tokenFor = (role: Role) =>
+    formatJoinToken({ role, caFingerprint: fingerprintOf(own.ca), secret: 'ab'.repeat(16), servers });
+  return { leader, address: listener.address, token: tokenFor('client'), serverToken: tokenFor('server') };
+}
+
+function newHost() {
+  const folder = mkdtempSync(join(root, 'host-'));
+  const [etc, data] = [join(folder, 'etc'), join(folder, 'data')];
+  const command = async (argv: string[], env = {}) => {
+    const { code, out, error } = await rollcall(argv, { HOME: folder, ...env });
+    return { code, text: out + error };
+  };
+  const flags = ['--config', etc, '--data-dir', data, '--node', 'web-1', '--bind', '127.0.0.1'];
+  return {
+    folder,
+    etc,
+    data,
+    command,
+    init: (...more: string[]) => command(['init', ...flags, ...more]),
+    enroll: (token: string, ...more: string[]) =>
+      command(['enroll', token, ...flags, '--wait', '1ms', ...more]),
+    files: () =>
+      Object.fromEntries(
+        [etc, join(data, 'enrollment')].flatMap((at) =>
+          readdirSync(at).map((name) => [name, readFileSync(join(at, name), 'utf8')]),
+        ),
+      ),
+  };
+}
+
+test('init writes a secure configuration and private files, and a repetition changes nothing', async () => {
+  const host = newHost();
+  const first = await host.init('--serf-port', '9301');
+  const { config, problems } = await loadConfig({ paths: [host.etc], flags: {} });
+  expect(problems).toEqual([]);
+  expect(config).toMatchObject({
+    bootstrapExpect: 1,
+    ports: { serf: 9301 },
+    acl: { defaultPolicy: 'deny' },
+    tls: { verifyIncoming: true, verifyServerHostname: true },
+  });
+  for (const path of ['etc/operator.token', 'data/enrollment/ca-key.pem'])
+    expect(statSync(join(host.folder, path)).mode & 0o777).toBe(0o600);
+  const files = host.files();
+  const second = await host.command(['init', '--config', host.etc]);
+  expect(second.text).toContain('Nothing was changed');
+  expect(second.text.match(/rollcall enroll \S+/g)).toEqual(first.text.match(/rollcall enroll \S+/g));
+  expect(host.files()).toEqual(files);
+});
+
+test('init continues after an interruption, but creates no second cluster after its data directory was emptied', async () => {
+  const host = newHost();
+  await host.init();
+  const files = host.files();
+  for (const path of ['etc/enrollment.yaml', 'data/enrollment/cert.pem']) rmSync(join(host.folder, path));
+  expect((await host.init()).code).toBe(0);
+  expect({ ...host.files(), 'cert.pem': '' }).toEqual({ ...files, 'cert.pem': '' });
+  rmSync(host.data, { recursive: true });
+  expect((await host.init()).text).toContain('is from an earlier cluster');
+});
+
+test.each([
+  ['bootstrap_expect: 3', 'own.yaml:1:19: bootstrap_expect is for a cluster that is set up by hand'],
+  ['acl: {default_policy: allow}', 'acl.default_policy must be deny'],
+  ['node_name: other', 'node_name must be web-1'],
+  ['checks: [{id: x}]', 'own.yaml:1'],
+])('init writes nothing beside a file with %s', async (text, message) => {
+  const host = newHost();
+  mkdirSync(host.etc);
+  writeFileSync(join(host.etc, 'own.yaml'), text);
+  expect(await host.init()).toEqual({ code: 1, text: expect.stringContaining(message) });
+  expect(readdirSync(host.folder, { recursive: true })).toEqual(['etc', 'etc/own.yaml']);
+});
+
+test.runIf(process.geteuid?.() === 0)(
+  'root leaves the keys to the owner of the data directory, but not the operator token',
+  async () => {
+    const host = newHost();
+    mkdirSync(host.data);
+    chownSync(host.data, 65_534, 65_534);
+    for (const folder of [root, host.folder]) chmodSync(folder, 0o755);
+    await host.init();
+    const owners = ['data/enrollment', 'data/enrollment/key.pem', 'etc/operator.token'].map(
+      (path) => statSync(join(host.folder, path)).uid,
+    );
+    expect(owners).toEqual([65_534, 65_534, 0]);
+  },
+);
+
+test('commands send the operator token to the agent of this host, and to no other', async () => {
+  const [ours, other] = [await fakeAgent(() => ({ body: [] })), await fakeAgent(() => ({ body: [] }))];
+  const host = newHost();
+  await host.init('--http-port', ours.address.split(':')[1]!);
+  for (const { address } of [ours, other]) await host.command(['join-token', 'list', '--http-addr', address]);
+  await host.command(['reload', '--http-addr', ours.address]);
+  const sent = [...ours.requests, ...other.requests].map(({ headers }) => headers['x-consul-token']);
+  const files = host.files();
+  expect(sent).toEqual([files['operator.token']!.trim(), files['recovery.token']!.trim(), undefined]);
+});
+
+test('a client gets no key of the CA and no certificate of a server, whatever name it chooses', async () => {
+  const { token, serverToken } = await startServer();
+  const [client, server] = [newHost(), newHost()];
+  expect((await client.enroll(token, '--node', 'server.dc1.rollcall')).code).toBe(0);
+  await server.enroll(serverToken);
+  const isServer = ({ files }: typeof client) => [
+    'ca-key.pem' in files(),
+    'operator.token' in files(),
+    tls.checkServerIdentity(
+      'server.dc1.rollcall',
+      new X509Certificate(files()['cert.pem']!).toLegacyObject(),
+    ) === undefined,
+  ];
+  expect(isServer(client)).toEqual([false, false, false]);
+  expect(isServer(server)).toEqual([true, true, true]);
+});
+
+test('the token can come from a file or the environment', async () => {
+  const { token } = await startServer();
+  const host = newHost();
+  const argv = ['enroll', '--config', host.etc, '--data-dir', host.data, '--bind', '127.0.0.1'];
+  writeFileSync(join(host.folder, 'token'), `${token}\n`);
+  expect((await host.command([...argv, '--token-file', join(host.folder, 'token')])).text).toContain(
+    'is enrolled',
+  );
+  expect((await host.command(argv, { ROLLCALL_JOIN_TOKEN: token })).text).toContain('Nothing was changed');
+  expect((await host.command(argv)).code).toBe(2);
+});
+
+const impostors = {
+  'another cluster': [
+    () => ({ pair: foreign.pairOf('s1', 'server'), ca: foreign.ca }),
+    'is for another cluster',
+  ],
+  'a host that only shows the right CA': [() => ({ pair: foreign.pairOf('s1', 'server') }), 'certificate'],
+  'a host that appends its own CA': [
+    () => ({ pair: foreign.pairOf('s1', 'server'), ca: own.ca + foreign.ca }),
+    'certificate',
+  ],
+  'a client agent': [() => ({ pair: own.pairOf('server.dc1.rollcall', 'client') }), 'not that of a server'],
+  'a server with another time': [() => ({ aheadMs: 7_200_000 }), 'the clock of this host is 2h behind'],
+} as const;
+
+test.each(Object.entries(impostors))(
+  'the secret is not sent to %s, and nothing is written',
+  async (_, [options, message]) => {
+    const { token, leader } = await startServer(options());
+    const host = newHost();
+    expect(await host.enroll(token)).toEqual({ code: 1, text: expect.stringContaining(message) });
+    expect(leader.requests).toEqual([]);
+    expect(readdirSync(host.folder)).toEqual([]);
+  },
+);
+
+test('a token that is cut anywhere, or has another role, is recognized as damaged', async () => {
+  const { token } = await startServer();
+  const host = newHost();
+  const cut = [12, 17, 60, token.length - 8, token.length - 1].map((length) => token.slice(0, length));
+  for (const text of [...cut, token.replace('client', 'server')])
+    expect((await host.enroll(text)).text).toContain('cut off or was changed');
+});
+
+test('a refusal leaves nothing behind', async () => {
+  const { token, leader } = await startServer();
+  leader.answer = () => ({ outcome: 'refused', message: 'the join token was revoked', isEnrolled: false });
+  const host = newHost();
+  expect(await host.enroll(token)).toEqual({ code: 1, text: 'rollcall: the join token was revoked\n' });
+  expect(readdirSync(host.folder)).toEqual([]);
+});
+
+test('after a lost answer there is no configuration, and the repetition has the same key and tokens', async () => {
+  const { token, leader } = await startServer();
+  leader.answer = () => {
+    leader.answer = () => null;
+    throw new ExpectedError('OUTCOME_UNKNOWN');
+  };
+  const host = newHost();
+  expect((await host.enroll(token)).text).toContain('run the same command again');
+  expect(existsSync(join(host.etc, 'enrollment.yaml'))).toBe(false);
+  expect((await host.enroll(token)).code).toBe(0);
+  expect(leader.requests[1]).toEqual(leader.requests[0]);
+});
+
+test('an enrolled host accepts a repetition with a token that has expired since', async () => {
+  const { token, leader } = await startServer();
+  const host = newHost();
+  await host.enroll(token);
+  leader.answer = () => ({ outcome: 'refused', message: 'the join token expired', isEnrolled: true });
+  expect(await host.enroll(token)).toEqual({ code: 0, text: expect.stringContaining('already enrolled') });
+});
+
+test('a caller without a token gets a limited number of connections and bytes', async () => {
+  const { address, leader } = await startServer();
+  const connect = async () => {
+    const socket = await dialTcp(address);
+    await new Promise((written) => socket.write(Buffer.of(enrollmentByte), written));
+    const secured = tls.connect({ socket, rejectUnauthorized: false }).on('error', () => {});
+    const closed = new Promise((resolve) => secured.once('close', resolve));
+    const isGreeted = await Promise.race([
+      once(secured, 'data').then(
+        () => true,
+        () => false,
+      ),
+      closed.then(() => false),
+    ]);
+    return { secured, closed, isGreeted };
+  };
+  const callers = await Promise.all(Array.from({ length: sessionsPerAddressMax + 2 }, connect));
+  const greeted = callers.filter(({ isGreeted }) => isGreeted);
+  expect(greeted).toHaveLength(sessionsPerAddressMax);
+  greeted[0]!.secured.write(`{"secret":"${'x'.repeat(20_000)}"}\n`);
+  greeted[1]!.secured.write('{"host":null}\n');
+  expect(String(await once(greeted[1]!.secured, 'data'))).toContain('"refused"');
+  await greeted[0]!.closed;
+  expect(leader.requests).toEqual([]);
+});

@@ -1,0 +1,156 @@
+/** A server and a client agent that are set up with `rollcall init` and `rollcall enroll`. The tests build on each other. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { Resolver } from 'node:dns/promises';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { publicKeyOf } from '../../agent/cli/enrollment/own-certificate.ts';
+import { issueNodeCertificate } from '../../agent/cli/tls/x509.ts';
+import { ManagedProcess } from '../../examples/demo/process.ts';
+import { freePorts, program, until } from './agents.ts';
+
+const dayMs = 86_400_000;
+const folder = mkdtempSync(join(tmpdir(), 'rollcall-e2e-'));
+const agents: ManagedProcess[] = [];
+
+async function hostOf(name: string) {
+  const ports = await freePorts();
+  const home = join(folder, name);
+  const env = { HOME: home, XDG_CONFIG_HOME: '', ROLLCALL_HTTP_ADDR: `127.0.0.1:${ports.http}` };
+  const portFlags = Object.entries(ports).flatMap(([kind, port]) => [`--${kind}-port`, `${port}`]);
+  return {
+    home,
+    ports,
+    flags: [
+      '--config',
+      `${home}/etc`,
+      '--data-dir',
+      `${home}/data`,
+      '--node',
+      name,
+      '--bind',
+      '127.0.0.1',
+      ...portFlags,
+    ],
+    read: (path: string) => readFileSync(join(home, path), 'utf8').trim(),
+    /** The exit code and the output. */
+    async run(...args: string[]) {
+      const command = new ManagedProcess(name, [program, ...args], env);
+      return `${await command.ended} ${command.lines.join('\n')}`;
+    },
+    start() {
+      agents.push(new ManagedProcess(name, [program, 'agent', '--config', `${home}/etc`]));
+      return agents.at(-1)!;
+    },
+  };
+}
+
+const [server, client] = [await hostOf('s1'), await hostOf('web-1')];
+let serverAgent: ManagedProcess;
+let clientAgent: ManagedProcess;
+let token = '';
+
+const logOf = (agent: ManagedProcess) => () => agent.lines.join('\n');
+const get = (path: string, secret: string) =>
+  fetch(`http://127.0.0.1:${server.ports.http}${path}`, { headers: { 'X-Consul-Token': secret } });
+
+/** Replaces the certificate of a host with one for 90 days that was signed this many days ago. */
+async function age(host: typeof server, days: number): Promise<void> {
+  const cert = new X509Certificate(server.read('data/enrollment/ca.pem'));
+  const key = createPrivateKey(server.read('data/enrollment/ca-key.pem'));
+  const publicKey = publicKeyOf(host.read('data/enrollment/key.pem'));
+  const subject =
+    host === server
+      ? ({ node: 's1', role: 'server' } as const)
+      : ({ node: 'web-1', role: 'client' } as const);
+  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - days * dayMs);
+  const old = await issueNodeCertificate(
+    { cert, key },
+    { ...subject, publicKey, datacenter: 'dc1', ttlMs: 90 * dayMs },
+  );
+  now.mockRestore();
+  writeFileSync(join(host.home, 'data/enrollment/cert.pem'), old);
+}
+
+beforeAll(async () => {
+  token = /rollcall1-client-\S+/.exec(await server.run('init', ...server.flags))![0];
+  await age(server, 40);
+  serverAgent = server.start();
+  expect(await client.run('enroll', token, ...client.flags, '--wait', '60s')).toMatch(/^0 web-1 is enrolled/);
+  await age(client, 40);
+  clientAgent = client.start();
+  await until('the client agent has a server', () => logOf(clientAgent)().includes('connected to server'));
+});
+afterAll(async () => {
+  await Promise.all(agents.map((agent) => agent.kill()));
+  rmSync(folder, { recursive: true });
+});
+
+test('commands and DNS work without flags, and anonymous requests do not', async () => {
+  expect(await client.run('reload')).toBe('0 Reloaded without changes.');
+  expect(await client.run('doctor')).toMatch(/^0 passing +servers/);
+  expect(await client.run('join-token', 'create')).toContain("lacks permission 'acl:write'");
+  expect(await server.run('join-token', 'list')).toMatch(/client +valid +1 /);
+  const resolver = new Resolver();
+  resolver.setServers([`127.0.0.1:${client.ports.dns}`]);
+  expect(await resolver.resolve4('s1.node.consul')).toEqual(['127.0.0.1']);
+  expect(await (await get('/v1/catalog/nodes', '')).json()).toEqual([]);
+});
+
+test('a snapshot has no private key and no secret', async () => {
+  const answer = await get('/v1/snapshot', server.read('etc/operator.token'));
+  const snapshot = gunzipSync(await answer.arrayBuffer()).toString('latin1');
+  expect(snapshot).toContain('Agent of web-1');
+  const files = ['etc/operator.token', 'data/enrollment/gossip.key', 'data/enrollment/agent.token'];
+  const { joinSecrets } = JSON.parse(server.read('data/enrollment/init.json'));
+  for (const secret of [...files.map(server.read), joinSecrets.client, 'PRIVATE KEY'])
+    expect(snapshot).not.toContain(secret);
+});
+
+test('both certificates are renewed on the same connection', async () => {
+  for (const agent of [serverAgent, clientAgent])
+    await expect.poll(logOf(agent)).toContain('renewed the certificate');
+  expect(clientAgent.lines.filter((line) => line.includes('connected to server'))).toHaveLength(1);
+});
+
+test('a host that was off beyond the end of its certificate says what to do, and that works', async () => {
+  await clientAgent.stop();
+  await age(client, 91);
+  expect(await client.run('agent', '--config', `${client.home}/etc`)).toMatch(
+    /^1 .* expired at .*`rollcall enroll TOKEN`/,
+  );
+  const fresh = /rollcall1-\S+/.exec(await server.run('join-token', 'create', '--uses', '1'))![0];
+  expect(await client.run('enroll', fresh, '--config', `${client.home}/etc`)).toMatch(/^0 /);
+  clientAgent = client.start();
+  await expect.poll(logOf(clientAgent)).toContain('connected to server');
+});
+
+test('a removed node loses its open connection and its tokens, and comes back only with new ones', async () => {
+  const secret = client.read('data/enrollment/agent.token');
+  expect(await server.run('force-leave', 'web-1', '--revoke')).toContain('are revoked');
+  expect((await get('/v1/catalog/nodes', secret)).status).toBe(403);
+  expect(await client.run('checks')).toMatch(/^1 /);
+  await expect.poll(logOf(serverAgent)).toMatch(/closed the RPC connection of web-1 .* was removed/);
+  await clientAgent.stop();
+  expect(await client.run('enroll', token, '--config', `${client.home}/etc`)).toMatch(/^0 /);
+  expect(client.read('data/enrollment/agent.token')).not.toBe(secret);
+  clientAgent = client.start();
+  await expect.poll(logOf(clientAgent)).toContain('connected to server');
+});
+
+test('after `rollcall leave` the agent does not start again', async () => {
+  await expect.poll(() => server.run('checks')).toContain('web-1');
+  const secret = client.read('data/enrollment/agent.token');
+  expect(await client.run('leave')).toMatch(/^0 /);
+  await clientAgent.ended;
+  await expect.poll(async () => (await get('/v1/catalog/nodes', secret)).status).toBe(403);
+  expect(await client.run('agent', '--config', `${client.home}/etc`)).toMatch(/^1 .*web-1 was removed/);
+});
+
+test('a server that was off beyond the end of its certificate signs a new one', async () => {
+  await serverAgent.stop();
+  await age(server, 91);
+  await expect.poll(logOf(server.start())).toContain('agent s1 started');
+});

@@ -1,0 +1,255 @@
+import { expect, test } from 'vitest';
+import { hashSecret } from '../../../../proto/acl/secret.ts';
+import { encode } from '../../../../proto/codec.ts';
+import { joinTokenId, type Role } from '../../../../proto/enrollment/join-token.ts';
+import type { JoinTokenDraft } from '../../../../proto/schema/rpc/enrollment.ts';
+import { TokenAccess } from '../../../../server/acl/token-access.ts';
+import { checkCertificate } from '../../../../server/enrollment/authority.ts';
+import { recordsIn } from '../../../../server/fsm/restore-snapshot.ts';
+import { viewState } from '../../../../server/fsm/snapshot.ts';
+import { VirtualClock } from '../../../sim/machine/clock.ts';
+import { applicant, hostOf, joinTokenOf, tokenFields } from '../../enrollment/fixtures.ts';
+import { FsmHarness, identityOf, startMs } from '../../fsm-harness.ts';
+import { tokenOf } from '../../rpc/tokens.ts';
+
+const initial = {
+  kind: 'enrollment.init',
+  v: 1,
+  host: hostOf('s1', 'server'),
+  joinTokens: [joinTokenOf('join')],
+} as const;
+
+class Cluster extends FsmHarness {
+  constructor(...nodes: string[]) {
+    super();
+    this.commit({ ...initial, ...tokenFields() });
+    this.alive('s1');
+    for (const node of nodes) {
+      this.enroll(node);
+      this.alive(node);
+    }
+  }
+
+  addToken(secret: string, fields: Partial<JoinTokenDraft>): void {
+    this.commit({ kind: 'joinToken.create', v: 1, token: joinTokenOf(secret, fields) });
+  }
+
+  /** The reason of a refusal, or `enrolled`. */
+  enroll(node: string, { secret = 'join', role = 'client' as Role, key = node } = {}): string {
+    const body = { ...applicant(node, secret, role, key), ...tokenFields() };
+    const { refusal } = this.commit({ kind: 'enrollment.enroll', v: 1, ...body });
+    return refusal === null ? 'enrolled' : refusal.outcome === 'refused' ? refusal.message : refusal.outcome;
+  }
+
+  left(node: string, cause: 'leave' | 'operator' = 'leave'): void {
+    this.commit({ kind: 'node.left', v: 1, node, life: this.fsm.state.catalog.node(node)!.life, cause });
+  }
+
+  retire(node: string, fields = {}) {
+    return this.commit({ kind: 'node.retire', v: 1, node, isLeaving: false, ...fields });
+  }
+
+  access(secret: string) {
+    const state = () => this.fsm.state.acl;
+    return new TokenAccess({
+      clock: new VirtualClock(),
+      datacenter: 'dc1',
+      defaultPolicy: 'deny',
+      state,
+    }).accessOf(secret);
+  }
+
+  /** Which of the certificate and the three tokens with this key still work. */
+  working(node: string, key = node): string[] {
+    const certificate = { publicKey: hostOf(node, 'client', key).publicKey, isP256: true, enrolledAs: node };
+    const uses = {
+      certificate: () => checkCertificate(this.fsm.state, node, certificate),
+      agent: () => this.access(`${key}-agent`),
+      dns: () => this.access(`${key}-dns`),
+      admin: () => this.access(`${key}-admin`),
+    };
+    return Object.entries(uses).flatMap(([name, use]) => {
+      try {
+        use();
+        return [name];
+      } catch {
+        return [];
+      }
+    });
+  }
+
+  save(): Uint8Array {
+    return encode(recordsIn(1, encode(viewState(this.fsm.state).records), 1));
+  }
+
+  restore(records: Uint8Array): void {
+    this.commit({ kind: 'restore.begin', v: 1, id: 'r' });
+    this.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
+    expect(this.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 }).error).toBeNull();
+  }
+}
+
+const everything = ['certificate', 'agent', 'dns', 'admin'];
+
+test('the tokens of a client host write only its own node, and that of DNS nothing', () => {
+  const cluster = new Cluster('web-1');
+  const rights = [
+    ['node:read', 's1'],
+    ['service:read', 'shop'],
+    ['node:write', 'web-1'],
+    ['agent:write', 'web-1'],
+    ['node:write', 's1'],
+    ['agent:read', 's1'],
+    ['service:write', 'shop'],
+    ['operator:read', ''],
+    ['keyring:read', ''],
+    ['acl:read', ''],
+  ] as const;
+  const allowed = (secret: string) =>
+    rights.filter(([right, name]) => cluster.access(secret).allows(right, name));
+  expect(allowed('web-1-dns')).toEqual(rights.slice(0, 2));
+  expect(allowed('web-1-agent')).toEqual(rights.slice(0, 3));
+  expect(allowed('web-1-admin')).toEqual(rights.slice(0, 4));
+  expect(allowed('s1-admin')).toEqual(rights);
+  expect(allowed('')).toEqual([]);
+});
+
+test('after init nobody can bootstrap access control, and a second init brings no revoked token back', () => {
+  const cluster = new Cluster();
+  const bootstrap = cluster.commit({ kind: 'acl.bootstrap', v: 1, token: tokenOf('thief'), resetIndex: 0 });
+  expect(bootstrap.error?.code).toBe('PERMISSION_DENIED');
+  cluster.commit({ kind: 'joinToken.revoke', v: 1, id: joinTokenId(hashSecret('join')) });
+  cluster.commit({ ...initial, ...tokenFields() });
+  expect(cluster.enroll('web-1')).toContain('was revoked');
+});
+
+test('an unknown or expired token, or one of another role, enrolls nothing', () => {
+  const cluster = new Cluster();
+  cluster.addToken('old', { expiresMs: startMs });
+  expect(cluster.enroll('web-1', { secret: 'guess' })).toContain('do not know this join token');
+  expect(cluster.enroll('web-1', { secret: 'old' })).toContain('expired at 2026-11-22T03:12:00Z');
+  expect(cluster.enroll('web-1', { role: 'server' })).toContain('is for the role client');
+  expect([...cluster.fsm.state.enrolledNodes.keys()]).toEqual(['s1']);
+});
+
+test('a repetition and a refusal use no place of a token', () => {
+  const cluster = new Cluster('db-1');
+  cluster.addToken('once', { usesMax: 1 });
+  expect(cluster.enroll('db-1', { secret: 'once', key: 'new' })).toContain('is taken');
+  expect(cluster.enroll('web-1', { secret: 'once' })).toBe('enrolled');
+  expect(cluster.enroll('web-1', { secret: 'once' })).toBe('enrolled');
+  expect(cluster.working('web-1')).toEqual(everything);
+  expect(cluster.enroll('web-2', { secret: 'once' })).toContain('is used up');
+  expect(cluster.enroll('web-1', { secret: 'once', key: 'thief' })).toContain('is used up');
+});
+
+const notRetired: Record<string, (cluster: Cluster) => unknown> = {
+  runs: () => {},
+  'has failed': (cluster) => cluster.failed('web-1'),
+  'was shut down': (cluster) => cluster.left('web-1'),
+  'has left according to gossip': (cluster) => cluster.left('web-1', 'operator'),
+  'was reaped': (cluster) => {
+    cluster.failed('web-1');
+    cluster.commit({ kind: 'node.reap', v: 1, node: 'web-1', life: 1 });
+  },
+  'was named in force-leave while it was alive': (cluster) => cluster.retire('web-1'),
+};
+
+test.each(Object.keys(notRetired))(
+  'a node that %s keeps its name, its certificate and its tokens',
+  (name) => {
+    const cluster = new Cluster('web-1');
+    notRetired[name]!(cluster);
+    for (const node of ['web-1', 'WEB-1'])
+      expect(cluster.enroll(node, { key: 'thief' })).toContain('web-1 is taken');
+    expect(cluster.working('web-1')).toEqual(everything);
+  },
+);
+
+test('the names of a host that has not started yet and of an agent with its own certificate are taken', () => {
+  const cluster = new Cluster();
+  cluster.enroll('web-1');
+  cluster.alive('by-hand');
+  for (const node of ['web-1', 'by-hand'])
+    expect(cluster.enroll(node, { key: 'thief' })).toContain('is taken');
+});
+
+test('one key gets one name and one role, and no host replaces the token of another', () => {
+  const cluster = new Cluster('web-1');
+  cluster.addToken('servers', { role: 'server' });
+  expect(cluster.enroll('web-2', { key: 'web-1' })).toContain('enrolled as web-1');
+  expect(cluster.enroll('web-1', { secret: 'servers', role: 'server' })).toContain('enrolled as a client');
+  const { host, joinSecretHash } = applicant('web-2');
+  const secretHashes = { ...host.secretHashes, dns: hashSecret('s1-admin') };
+  const body = { host: { ...host, secretHashes }, joinSecretHash, ...tokenFields() };
+  expect(cluster.commit({ kind: 'enrollment.enroll', v: 1, ...body }).refusal).not.toBeNull();
+  expect(cluster.access('s1-admin').allows('acl:write', '')).toBe(true);
+});
+
+const removals: Record<string, (cluster: Cluster) => unknown> = {
+  'force-leave after its failure': (cluster) => [cluster.failed('web-1'), cluster.retire('web-1')],
+  'force-leave after its shutdown': (cluster) => [cluster.left('web-1'), cluster.retire('web-1')],
+  'force-leave whose gossip came first': (cluster) => [
+    cluster.left('web-1', 'operator'),
+    cluster.retire('web-1'),
+  ],
+  'force-leave --revoke': (cluster) => cluster.retire('web-1', { evenIfAlive: true }),
+  'force-leave --revoke and a shutdown': (cluster) => [
+    cluster.retire('web-1', { evenIfAlive: true }),
+    cluster.left('web-1'),
+  ],
+  leave: (cluster) => [cluster.retire('web-1', { isLeaving: true }), cluster.left('web-1')],
+};
+
+test.each(Object.keys(removals))(
+  'after %s a node has lost its certificate and its tokens, and its name is free',
+  (name) => {
+    const cluster = new Cluster('web-1');
+    removals[name]!(cluster);
+    expect(cluster.working('web-1')).toEqual([]);
+    expect(cluster.enroll('web-1')).toBe('keyRevoked');
+    expect(cluster.enroll('web-1', { key: 'new' })).toBe('enrolled');
+    expect(cluster.working('web-1', 'new')).toEqual(everything);
+  },
+);
+
+test('a server keeps its certificate if it runs, or is shut down after it was not allowed to leave', () => {
+  const cluster = new Cluster();
+  expect(cluster.retire('s1', { evenIfAlive: true }).error?.message).toContain('is a running server');
+  cluster.retire('s1', { isLeaving: true });
+  cluster.left('s1');
+  expect(cluster.working('s1')).toEqual(everything);
+});
+
+test('with missing_after: never a host can reboot, and its name is free only while it is away', () => {
+  const cluster = new Cluster();
+  cluster.enroll('web-1');
+  const identity = { ...identityOf('web-1'), settings: { missingAfterMs: null } };
+  const start = () => cluster.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
+  start();
+  cluster.left('web-1');
+  expect(cluster.working('web-1')).toEqual(everything);
+  start();
+  expect(cluster.enroll('web-1', { key: 'new' })).toContain('is taken');
+  cluster.left('web-1');
+  expect(cluster.enroll('web-1', { key: 'new' })).toBe('enrolled');
+  expect(cluster.working('web-1')).toEqual([]);
+});
+
+test('a restore locks out no newer host, and lets no removed host or revoked token back in', () => {
+  const cluster = new Cluster('old');
+  const snapshot = cluster.save();
+  cluster.enroll('new');
+  cluster.retire('old', { evenIfAlive: true });
+  cluster.commit({ kind: 'joinToken.revoke', v: 1, id: joinTokenId(hashSecret('join')) });
+  cluster.restore(snapshot);
+  expect(cluster.working('new')).toEqual(everything);
+  expect(cluster.working('s1')).toEqual(everything);
+  expect(cluster.working('old')).toEqual([]);
+  expect(cluster.enroll('web-1')).toContain('was revoked');
+});
+
+test('a certificate is refused under the name of another node', () => {
+  const certificate = { publicKey: '', isP256: true, enrolledAs: 'web-1' };
+  expect(() => checkCertificate(null, 'db-1', certificate)).toThrow('showed the certificate of web-1');
+});
