@@ -90,7 +90,10 @@ await waitFor('a leader', async () =>
 console.log(
   'without the first server, all other hosts have renewed their certificates, and tokens can be created',
 );
-await waitFor('its removal', async () => (await rollcall(second, 'force-leave', first.name)).includes('revoked'));
-if ((await rollcall(second, 'operator', 'raft', 'list-peers')).includes(first.address)) throw new Error('it still votes');
+await waitFor('its removal', async () =>
+  (await rollcall(second, 'force-leave', first.name)).includes('revoked'),
+);
+if ((await rollcall(second, 'operator', 'raft', 'list-peers')).includes(first.address))
+  throw new Error('it still votes');
 console.log('force-leave has revoked its certificate and taken its vote');
 process.exit(commands <= commandsMax ? 0 : 1);

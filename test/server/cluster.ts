@@ -6,6 +6,7 @@ import type { CallOptions, Rpc, RpcHandlers, RpcPeer } from '../../proto/rpc.ts'
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { DataFolder } from '../../proto/store/data-dir.ts';
 import type { Consensus } from '../../server/consensus/consensus.ts';
+import type { Authority } from '../../server/enrollment/authority.ts';
 import type { NotifyPorts } from '../../server/notify/notify-task.ts';
 import { Server, type ServerConfig, type ServerTransport, type TransportHost } from '../../server/server.ts';
 import { VirtualClock } from '../sim/machine/clock.ts';
@@ -27,6 +28,8 @@ export class TestCluster {
   readonly servers: TestServer[] = [];
   /** Called with the clock of each server process. Default: no notifications. */
   notify: ((process: Clock) => NotifyPorts) | undefined;
+  /** Default: the servers enroll no hosts. */
+  authority: Authority | undefined;
 
   constructor(seed: string) {
     this.random = new SeededRandom(seed);
@@ -210,6 +213,7 @@ export class TestServer {
       logger: silent,
       transport: (host) => this.#transport(host, process),
       ...(this.#cluster.notify !== undefined && { notify: this.#cluster.notify(process) }),
+      authority: this.#cluster.authority,
       defer: queueMicrotask,
       onHalt: (error) => {
         this.halted = error;

@@ -16,7 +16,14 @@ export function applicant(node: string, secret = 'join', role: Role = 'client', 
 }
 
 export function joinTokenOf(secret: string, fields: Partial<JoinTokenDraft> = {}): JoinTokenDraft {
-  return { secretHash: hashSecret(secret), role: 'client', description: '', expiresMs: 2 ** 50, usesMax: null, ...fields };
+  return {
+    secretHash: hashSecret(secret),
+    role: 'client',
+    description: '',
+    expiresMs: 2 ** 50,
+    usesMax: null,
+    ...fields,
+  };
 }
 
 /** What the leader adds to a command. */

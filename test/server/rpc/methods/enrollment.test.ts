@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest';
+import type { RpcPeer } from '../../../../proto/rpc.ts';
+import { TestCluster, until } from '../../cluster.ts';
+import { applicant, hostOf, joinTokenOf } from '../../enrollment/fixtures.ts';
+
+async function start() {
+  const cluster = new TestCluster('enrollment');
+  cluster.authority = {
+    ca: '',
+    caKey: '',
+    datacenter: 'dc1',
+    certificateTtlMs: 1,
+    initial: {
+      host: hostOf('s1', 'server'),
+      joinTokens: [joinTokenOf('join'), joinTokenOf('servers', { role: 'server' })],
+    },
+    issue: async ({ node, role }) => `${role} ${node}`,
+  };
+  const leader = await cluster.grow(3, { acl: { defaultPolicy: 'deny', initialManagement: null } });
+  await cluster.settle(2_000);
+  const follower = cluster.servers.find((server) => server !== leader)!;
+  const enroll = async (who: ReturnType<typeof applicant>, clusterId = '') =>
+    (await until(cluster, follower.rpc.call('enrollment.enroll', { ...who, clusterId }))).refusal;
+  return { cluster, leader, follower, enroll };
+}
+
+test('a wrong token, a foreign data directory and a repetition write nothing to the Raft log', async () => {
+  const { leader, enroll } = await start();
+  expect(await enroll(applicant('web-1'))).toBeNull();
+  const { lastIndex } = leader.raft!;
+  expect(await enroll(applicant('web-1'))).toBeNull();
+  expect(await enroll(applicant('web-2', 'guess'))).toMatchObject({ outcome: 'refused' });
+  await expect(enroll(applicant('web-2'), 'other')).rejects.toThrow('belongs to another cluster');
+  expect(leader.raft!.lastIndex).toBe(lastIndex);
+});
+
+test('a client agent renews its own certificate without a leader, and that of no other node', async () => {
+  const { cluster, follower, enroll } = await start();
+  for (const node of ['web-1', 'web-2']) await enroll(applicant(node));
+  await cluster.settle(500);
+  for (const server of cluster.servers) if (server !== follower) server.crash();
+  const peer: RpcPeer = { kind: 'agent', node: 'web-1', nodeId: 'id', clusterId: '', token: 'web-1-agent' };
+  const renew = (node: string) =>
+    until(cluster, follower.handlers!.calls['enrollment.renew']({ node }, peer));
+  expect(await renew('web-1')).toEqual({ certificate: 'client web-1' });
+  for (const node of ['web-2', 's1']) await expect(renew(node)).rejects.toThrow('Permission denied');
+});
+
+test('a removed server loses its vote', async () => {
+  const { cluster, leader } = await start();
+  const first = cluster.servers[0]!;
+  first.crash();
+  cluster.updateGossip();
+  const next = leader === first ? await cluster.leader(cluster.servers.slice(1)) : leader;
+  await cluster.settle(20_000);
+  expect(await until(cluster, next.rpc.call('node.retire', { node: 's1' }))).toMatchObject({
+    isRevoked: true,
+  });
+  await cluster.settle(1_000);
+  expect(next.raft!.membership.voters).toHaveLength(2);
+});
