@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import { pathSegment } from '../http-api.ts';
+import { HttpError, pathSegment } from '../http-api.ts';
 import { anyEquals, memberNames, unknownName } from '../names.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 
@@ -29,6 +29,7 @@ export function command(io: Io): Command {
       const answer = await api
         .put(`/v1/agent/force-leave/${pathSegment(node)}`, query)
         .catch(async (error) => {
+          if (error instanceof HttpError && error.status === 400) throw error;
           const names = await memberNames(api);
           throw names === undefined || names.includes(node) ? error : unknownName('node', node, names);
         });

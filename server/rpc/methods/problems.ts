@@ -14,6 +14,7 @@ import { filterSliced, mapSliced, sortSliced } from '../../../proto/slices/lists
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { NodeSet } from '../../catalog/value-index.ts';
+import { appliedNodeError } from '../../fsm/commands/nodes.ts';
 import { notificationsOf } from '../../notify/explain.ts';
 import { listOpenProblems } from '../../problems/list.ts';
 import { serviceCounts } from '../../problems/service-counts.ts';
@@ -35,6 +36,9 @@ export const problemMethods = defineMethods(problemsRpc, {
     runsOn: 'leader',
     idempotency: 'idempotent',
     handle: async ({ node, evenIfAlive = false }, request) => {
+      const row = request.consensus.fsm.state.catalog.node(node);
+      if (row?.appliedAs !== undefined)
+        throw new ExpectedError('BAD_REQUEST', appliedNodeError(row).error.message);
       const { isRetired, isRevoked } = await request.consensus.raftNode.propose({
         kind: 'node.retire',
         v: 1,
