@@ -357,7 +357,16 @@ export class Server {
     const { events } = consensus;
     const backfill = { events, clock, logger, otherServers: () => this.#others(), rpc };
     this.#stopEventTasks = startTask(async (signal) => {
-      await Promise.all([backfillEvents(backfill, signal), consensus.history.index.follow(clock, signal)]);
+      const { history, lastLeader, raftNode } = consensus;
+      await Promise.all([
+        backfillEvents(backfill, signal),
+        history.index.follow(clock, signal),
+        lastLeader.follow(
+          clock,
+          () => (raftNode.softState.leader === null ? null : raftNode.elapsedMs),
+          signal,
+        ),
+      ]);
     });
     this.#followAddresses();
     for (const listener of this.#onCluster) listener(consensus);

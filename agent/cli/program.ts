@@ -22,7 +22,8 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   'cron-jobs': ['List cron jobs and their URLs.', () => import('./commands/cron-jobs.ts')],
   top: ['Show problems, checks, members and events live.', () => import('./commands/top.ts')],
   events: ['List or follow the events of the event log.', () => import('./commands/events.ts')],
-  history: ['Show the uptime of a node or check.', () => import('./commands/history.ts')],
+  history: ['Show the changes of a node, service or check.', () => import('./commands/history.ts')],
+  report: ['Report uptime and incidents of services and nodes.', () => import('./commands/report.ts')],
   why: ['Show why a node was declared failed.', () => import('./commands/why.ts')],
   notify: [
     'Show what was notified, and send failed notifications again.',

@@ -26,6 +26,7 @@ import { cursorRoutes } from './events/cursors.ts';
 import { eventRoutes } from './events/event-routes.ts';
 import { historyRoutes } from './events/history.ts';
 import { localEventRoutes } from './events/local-events.ts';
+import { reportRoutes } from './events/report.ts';
 import { ackRoutes } from './notify/acknowledge.ts';
 import { problemRoutes } from './notify/problems.ts';
 import { silenceRoutes } from './notify/silences.ts';
@@ -62,6 +63,7 @@ export const allRoutes = {
   ...eventRoutes,
   ...cursorRoutes,
   ...historyRoutes,
+  ...reportRoutes,
   ...problemRoutes,
   ...listRoutes,
   ...notifyRoutes,

@@ -12,6 +12,7 @@ import { NoData } from './pages/no-data.tsx';
 import { NodePage } from './pages/node.tsx';
 import { Notifications } from './pages/notifications.tsx';
 import { Overview } from './pages/overview.tsx';
+import { Report } from './pages/report.tsx';
 import { ServicePage } from './pages/service.tsx';
 import { Freshness, TroubleBanner } from './parts/freshness.tsx';
 import { TokenForm } from './parts/token-form.tsx';
@@ -24,6 +25,7 @@ const menu = {
   nodes: 'Nodes',
   checks: 'Checks',
   events: 'Events',
+  report: 'Report',
   notifications: 'Notifications',
   cluster: 'Cluster',
 };
@@ -39,6 +41,7 @@ function View() {
   if (list === 'nodes') return name === undefined ? <Nodes /> : <NodePage key={name} name={name} />;
   if (list === 'services') return name === undefined ? <Services /> : <ServicePage key={name} name={name} />;
   if (list === 'events') return <Events />;
+  if (list === 'report') return <Report />;
   if (list === 'notifications') return <Notifications />;
   if (list === 'checks') return <Checks />;
   if (list === '') return <Overview />;

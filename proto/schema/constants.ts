@@ -52,6 +52,9 @@ export const serviceMaintenancePrefix = '_service_maintenance:';
 export const startPeriodDefaultMs = 60_000;
 export const missingAfterDefaultMs = 10 * 60_000;
 
+/** For how many days the availability of services and nodes is kept. */
+export const availabilityDays = 400;
+
 /** A shorter failure before a restart is a part of stopping, and the restart gets a start period. */
 export const stoppingMs = 3_000;
 

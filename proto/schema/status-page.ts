@@ -1,8 +1,19 @@
-/** Responses of the HTTP API for the public status page. They contain no nodes, checks, addresses or outputs. */
+/** Responses of the HTTP API for the public status page. They contain no checks, addresses or outputs, and only the published names. */
 import { z } from 'zod';
+import { figures } from './report.ts';
 
 const time = z.string().describe('RFC 3339.');
 const end = z.string().describe("RFC 3339, or '' if it has not ended.");
+
+const day = figures
+  .pick({
+    UpSeconds: true,
+    DownSeconds: true,
+    MaintenanceSeconds: true,
+    UnknownSeconds: true,
+    Estimated: true,
+  })
+  .extend({ Date: z.string() });
 
 export const availability = z.object({
   Status: z
@@ -10,16 +21,22 @@ export const availability = z.object({
     .describe(
       "`passing`: all instances are healthy; `degraded`: some; `critical`: none; `maintenance`; '' if unknown.",
     ),
+  StatusSince: z.string().describe("RFC 3339, or '' if it is unknown."),
+  Since: time,
   Until: time,
+  Uptime: figures.shape.Uptime,
+  Estimated: figures.shape.Estimated,
   Spans: z
     .array(z.object({ Status: z.string(), From: time, To: end }))
-    .describe('Oldest first, at most 1,000.'),
+    .describe('Oldest first. `flapping` stands for more changes than are kept.'),
+  Days: z.array(day).describe('Oldest first.'),
 });
 export type Availability = z.infer<typeof availability>;
 
 export const statusPage = z.object({
   Title: z.string(),
   Time: time,
+  Timezone: z.string().describe('Of the days.'),
   Stale: z.boolean().describe("The servers cannot record changes, so every `Status` is ''."),
   Groups: z.array(
     z.object({ Name: z.string(), Services: z.array(availability.extend({ Name: z.string() })) }),

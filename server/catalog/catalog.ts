@@ -80,6 +80,11 @@ export class Catalog {
     return this.#checks.of(node);
   }
 
+  /** Faster than `checksOf` after a change. The order differs between servers. */
+  unsortedChecksOf(node: string): Iterable<CheckRow> {
+    return this.#checks.unsorted(node);
+  }
+
   /** The name of a service as it was registered: this one, or one that differs only in case. */
   findServiceName(name: string): string {
     return this.#serviceNames.find(name);

@@ -3,12 +3,14 @@
  *
  *     snapshot ──▶ Raft log after the snapshot ──▶ state machine ──▶ event log ──▶ Raft core ──▶ `RaftNode`
  */
+import { dirname } from 'node:path';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Entry, Membership, RaftMessage, ServerId } from '../../proto/raft.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
 import { writeError } from '../../proto/store/disk-errors.ts';
+import type { Now } from '../availability/read.ts';
 import { EventLog } from '../events/event-log.ts';
 import { History } from '../events/history.ts';
 import { type Applied, Fsm } from '../fsm/fsm.ts';
@@ -16,6 +18,7 @@ import { Raft, type RaftConfig } from '../raft/raft.ts';
 import { IndexNotifier } from '../reads/index-notifier.ts';
 import { RaftLogStore } from '../storage/raft-log-store.ts';
 import { SnapshotStore } from '../storage/snapshot-store.ts';
+import { LastLeader } from './last-leader.ts';
 import { RaftNode, type RaftNodeLimits } from './raft-node.ts';
 import { loadState, type SnapshotLimits, Snapshotter } from './snapshotter.ts';
 
@@ -68,6 +71,9 @@ export class Consensus {
   readonly raftNode: RaftNode;
   readonly history: History;
   readonly indexNotifier: IndexNotifier;
+  readonly lastLeader: LastLeader;
+  /** This moment, for a read of the recorded availability. */
+  readonly now: () => Now;
 
   private constructor(parts: Omit<Consensus, 'stop' | 'isDamaged'>) {
     this.identity = parts.identity;
@@ -79,6 +85,8 @@ export class Consensus {
     this.raftNode = parts.raftNode;
     this.history = parts.history;
     this.indexNotifier = parts.indexNotifier;
+    this.lastLeader = parts.lastLeader;
+    this.now = parts.now;
   }
 
   /** Rejects with CANNOT_WRITE, DISK_FOREIGN, DISK_DAMAGED, or PROTOCOL when a newer version has written the files. */
@@ -130,6 +138,7 @@ export class Consensus {
       limits.snapshots,
     );
     const indexNotifier = new IndexNotifier(clock, () => fsm.state);
+    const lastLeader = await LastLeader.open(disk, dirname(folders.raft), identity.logId);
     const raftNode = new RaftNode(
       {
         ...ports,
@@ -139,18 +148,22 @@ export class Consensus {
         events,
         snapshotter,
         indexNotifier,
+        savedElapsedMs: lastLeader.moment.elapsedMs,
         onApplied: (entry, applied) => ports.onApplied?.(entry, applied, fsm),
       },
       limits,
     );
-    const history = new History({
-      source: events,
-      clock,
-      state: () => fsm.state,
-      elapsedMs: () => raftNode.elapsedMs,
+    const now = (): Now => ({
+      wallMs: clock.wallMs(),
+      elapsedMs: raftNode.elapsedMs,
+      leaderlessSinceMs:
+        raftNode.softState.leader === null
+          ? Math.max(lastLeader.moment.wallMs, fsm.state.events.timeMs)
+          : null,
     });
+    const history = new History({ source: events, clock, state: () => fsm.state, now });
     const parts = { identity, fsm, events, storage, snapshots, snapshotter, raftNode, history };
-    return new Consensus({ ...parts, indexNotifier });
+    return new Consensus({ ...parts, indexNotifier, lastLeader, now });
   }
 
   /** Whether the Raft log is damaged. Such a server can be read, but does not vote until its log has been replaced. */

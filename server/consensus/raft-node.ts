@@ -27,6 +27,8 @@ import type { Snapshotter } from './snapshotter.ts';
 import { Ticker } from './ticker.ts';
 
 export interface RaftNodePorts {
+  /** Time of the cluster when this server last had a leader, before its start. */
+  readonly savedElapsedMs?: number;
   readonly id: ServerId;
   readonly clock: Clock;
   readonly raft: Raft;
@@ -93,7 +95,10 @@ export class RaftNode {
     const { role, term, leader } = ports.raft.status();
     this.#softState = { role, term, leader };
     this.#lastContactMs = ports.clock.nowMs();
-    this.#elapsed = new ElapsedTime(ports.clock, ports.fsm.state.elapsedMs);
+    this.#elapsed = new ElapsedTime(
+      ports.clock,
+      Math.max(ports.fsm.state.elapsedMs, ports.savedElapsedMs ?? 0),
+    );
     this.#coalescer = new AppendCoalescer(ports.clock, (to, messages) => ports.send(to, messages));
     this.#ticker = new Ticker(ports.clock, this.#limits.tickMs, ({ isLate }) => {
       this.#input((raft) => {

@@ -1,15 +1,15 @@
-/** History of one check, node or service from the event log: status changes, their number and the uptime. */
+/** History of one check or node from the event log: status changes, their number and the uptime. */
 
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
 import { canReadEvent } from '../../proto/acl/event-access.ts';
 import type { Clock } from '../../proto/host.ts';
-import type { HistoryAnswer, HistoryQuery, HistorySpan, ServiceHistoryAnswer } from '../../proto/rpc.ts';
-import { forEachSliced } from '../../proto/slices/lists.ts';
-import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
+import type { HistoryAnswer, HistoryQuery, HistorySpan } from '../../proto/rpc.ts';
+import { runSliced } from '../../proto/slices/scheduler.ts';
+import { type Now, readAvailability } from '../availability/read.ts';
+import type { AvailabilityState } from '../availability/state.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { type HourMark, hourMs } from '../fsm/core-state.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';
-import { availabilityNow, availabilityOverTime, type Instance, instancesOf } from './availability.ts';
 import { EventIndex, type IndexSource } from './event-index.ts';
 import { type Timeline, timelinesOf } from './timelines.ts';
 
@@ -17,19 +17,14 @@ import { type Timeline, timelinesOf } from './timelines.ts';
 const spansMax = 10_000;
 /** Number of newest spans that include the output, which is read from the log. */
 const outputsMax = 1_000;
-/** Maximum number of spans of a service, and of the changes from which they are computed. The oldest are omitted. */
-const serviceSpansMax = 1_000;
-const serviceChangesMax = 50_000;
-/** Statuses that count as up. Unknown ones count neither as up nor as down. */
-const upStatuses = new Set(['passing', 'alive']);
-const unknownStatuses = new Set(['', 'pending']);
+/** Statuses of a check that count neither as up nor as down. */
+const unknownStatuses = new Set(['', 'pending', 'unknown']);
 
 export interface HistoryPorts {
   readonly source: IndexSource;
   readonly clock: Clock;
-  /** Time of the cluster. */
-  elapsedMs(): number;
-  state(): {
+  now(): Now;
+  state(): AvailabilityState & {
     readonly catalog: Catalog;
     readonly events: { readonly gaps: readonly Gap[]; readonly hours: readonly HourMark[] };
   };
@@ -51,6 +46,11 @@ interface Span {
   readonly offset: number;
 }
 
+interface Statuses {
+  readonly spans: readonly Span[];
+  readonly statusSinceMs: number | null;
+}
+
 export class History {
   readonly index: EventIndex;
   readonly #ports: HistoryPorts;
@@ -66,18 +66,18 @@ export class History {
     await this.index.catchUp();
     const { last: offset, logId } = source;
     const knownMs = await this.#knownFromMs();
-    const timelines = await runSliced(clock, timelinesOf(this.index.columns, query.node, [query.check]));
+    const ids = [query.check, ''];
+    const timelines = await runSliced(clock, timelinesOf(this.index.columns, query.node, ids));
     const untilMs = clock.wallMs();
-    const { spans, present, statusSinceMs } = this.#spans(
-      query,
-      timelines.get(query.check),
-      knownMs,
-      untilMs,
+    const [own, ofNode] = ids.map((check) =>
+      this.#spans({ ...query, check }, timelines.get(check), knownMs, untilMs),
     );
+    const { present } = own!;
+    const { spans, statusSinceMs, ...uptime } =
+      query.check === '' ? this.#ofNode(query, own!) : this.#ofCheck(query, own!, ofNode!, untilMs);
     return {
       spans: await this.#shown(spans, present, access),
-      changes: spans.filter((span) => span.offset !== 0 && span.fromMs > query.sinceMs).length,
-      ...shares(spans, untilMs),
+      ...uptime,
       untilMs,
       statusSinceMs,
       leaderless:
@@ -88,30 +88,40 @@ export class History {
     };
   }
 
-  /** Uses the instances and checks that are registered now. */
-  async readService(name: string, sinceMs: number): Promise<ServiceHistoryAnswer> {
-    await this.index.catchUp();
-    return runSliced(this.#ports.clock, this.#service(name, sinceMs, await this.#knownFromMs()));
+  /** The uptime is the recorded one. A node without an agent is always alive, so its spans are the recorded ones too. */
+  #ofNode({ node: name, sinceMs }: HistoryQuery, own: Statuses) {
+    const state = this.#ports.state();
+    const query = { kind: 'node', name, sinceMs, dayStartsMs: [] } as const;
+    const recorded = readAvailability(state, query, this.#ports.now());
+    const { upMs, downMs } = recorded.figures;
+    const uptime = { upMs, knownMs: upMs + downMs };
+    if (!state.catalog.node(name)?.external)
+      return {
+        spans: own.spans,
+        statusSinceMs: own.statusSinceMs,
+        changes: changesOf(own, sinceMs),
+        ...uptime,
+      };
+    const known = recorded.spans.length > 0 ? recorded.spans : [{ status: '', fromMs: recorded.untilMs }];
+    const spans = known.map(({ status, fromMs }) => ({ status: status || 'unknown', fromMs, offset: 0 }));
+    return { spans, statusSinceMs: recorded.statusSinceMs, changes: spans.length - 1, ...uptime };
   }
 
-  *#service(name: string, sinceMs: number, knownMs: number): Work<ServiceHistoryAnswer> {
-    const instances = yield* instancesOf(this.#ports.state().catalog, name);
-    const timelines = new Map<Instance, Map<string, Timeline>>();
-    for (const instance of instances) {
-      const checks = instance.parts.map(({ check }) => check);
-      timelines.set(instance, yield* timelinesOf(this.index.columns, instance.node, checks));
-      yield;
-    }
-    const untilMs = this.#ports.clock.wallMs();
-    const times = [...timelines.values()].flatMap((own) =>
-      Array.from(own.values(), ({ timesMs }) => timesMs),
-    );
-    const fromMs = yield* limitPeriod(times, sinceMs, untilMs);
-    const spans = yield* availabilityOverTime(instances, (instance, check) => {
-      const query = { node: instance.node, check, sinceMs: fromMs };
-      return this.#spans(query, timelines.get(instance)!.get(check), knownMs, untilMs).spans;
-    });
-    return { status: availabilityNow(instances), spans: spans.slice(-serviceSpansMax), untilMs };
+  /** A check has no results while its node is failed, although the catalog keeps its last status. */
+  #ofCheck({ node, sinceMs }: HistoryQuery, own: Statuses, ofNode: Statuses, untilMs: number) {
+    const spans = unknownWhileFailed(own.spans, ofNode.spans);
+    const last = spans.at(-1);
+    const changedMs = last?.fromMs === ofNode.spans.at(-1)?.fromMs && spans.length > 1 ? last!.fromMs : null;
+    const statusSinceMs =
+      last?.status === 'unknown' ? ofNode.statusSinceMs : (changedMs ?? own.statusSinceMs);
+    // Nobody checks a node without an agent whose checks are stale.
+    const isStaleUnknown = this.#ports.state().catalog.node(node)?.external === true;
+    return {
+      spans,
+      statusSinceMs,
+      changes: changesOf(own, sinceMs),
+      ...shares(spans, untilMs, isStaleUnknown),
+    };
   }
 
   #spans(query: HistoryQuery, timeline: Timeline | undefined, knownMs: number, untilMs: number) {
@@ -135,7 +145,7 @@ export class History {
    */
   #possibleTimes({ offsets, timesMs }: Pick<Timeline, 'offsets' | 'timesMs'>, nowMs: number): number[] {
     const { hours } = this.#ports.state().events;
-    const elapsedMs = this.#ports.elapsedMs();
+    const elapsedMs = this.#ports.now().elapsedMs;
     const times = [...timesMs];
     let hour = hours.length - 1;
     for (let at = times.length - 1; at >= 0; at--) {
@@ -198,21 +208,28 @@ export class History {
   }
 }
 
-/** Halves the period until it has few enough changes, and returns its start. Sorting millions of changes would block the server. */
-function* limitPeriod(
-  times: ReadonlyArray<readonly number[]>,
-  sinceMs: number,
-  untilMs: number,
-): Work<number> {
-  let fromMs = sinceMs;
-  for (; fromMs < untilMs; fromMs = Math.ceil((fromMs + untilMs) / 2)) {
-    let changes = 0;
-    yield* forEachSliced(times, (list) => {
-      changes += list.length - 1 - list.findLastIndex((atMs) => atMs <= fromMs);
-    });
-    if (changes <= serviceChangesMax) break;
+function changesOf({ spans }: Statuses, sinceMs: number): number {
+  return spans.filter((span) => span.offset !== 0 && span.fromMs > sinceMs).length;
+}
+
+function unknownWhileFailed(ofCheck: readonly Span[], ofNode: readonly Span[]): readonly Span[] {
+  if (!ofNode.some(({ status }) => status === 'failed')) return ofCheck;
+  const changes = [
+    ...ofCheck.map((span) => ({ span, isOwn: true })),
+    ...ofNode.map((span) => ({ span, isOwn: false })),
+  ].sort((a, b) => a.span.fromMs - b.span.fromMs);
+  const spans: Span[] = [];
+  let own: Span | undefined;
+  for (const { span, isOwn } of changes) {
+    if (isOwn) own = span;
+    // An agent that was only cut off reports its results later.
+    const isFailed = !isOwn && span.status === 'failed';
+    if (own === undefined) continue;
+    const shown = isFailed && own.status !== '' ? { status: 'unknown', offset: 0 } : own;
+    if (spans.at(-1)?.fromMs === span.fromMs && !isOwn && shown.status !== spans.at(-1)!.status) spans.pop();
+    if (shown.status !== spans.at(-1)?.status) spans.push({ ...shown, fromMs: span.fromMs });
   }
-  return fromMs;
+  return spans;
 }
 
 /** The status has not changed as far as the log shows. */
@@ -242,14 +259,18 @@ function spansOf(
   return spans;
 }
 
-function shares(spans: readonly Span[], untilMs: number): { upMs: number; knownMs: number } {
+function shares(
+  spans: readonly Span[],
+  untilMs: number,
+  isStaleUnknown: boolean,
+): { upMs: number; knownMs: number } {
   let upMs = 0;
   let knownMs = 0;
   for (const [at, { status, fromMs }] of spans.entries()) {
-    if (unknownStatuses.has(status)) continue;
+    if (unknownStatuses.has(status) || (isStaleUnknown && status === 'stale')) continue;
     const lengthMs = (spans[at + 1]?.fromMs ?? untilMs) - fromMs;
     knownMs += lengthMs;
-    if (upStatuses.has(status)) upMs += lengthMs;
+    if (status === 'passing') upMs += lengthMs;
   }
   return { upMs, knownMs };
 }

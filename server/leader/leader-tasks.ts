@@ -93,6 +93,8 @@ export class LeaderTasks {
   #leaderTerm: number | null = null;
   /** When this server lost the last leader, in Unix milliseconds; null when it has seen none since its start. */
   #leaderLostMs: number | null = null;
+  /** When it last had one before its start. */
+  readonly #savedLeaderMs: number;
 
   constructor(options: LeaderTasksOptions, limits: LeaderTasksLimits) {
     const { raftNode, fsm, identity, events } = options.consensus;
@@ -110,6 +112,7 @@ export class LeaderTasks {
       confirmLeader: () => raftNode.readBarrier('consistent'),
     };
     this.#options = options;
+    this.#savedLeaderMs = options.consensus.lastLeader.moment.wallMs;
     this.#leader = leader;
     this.#livenessContext = {
       ...leader,
@@ -176,8 +179,8 @@ export class LeaderTasks {
     try {
       await confirmLeader();
       if (signal.aborted) return;
-      // After a restart, the newest command is the last proof of a leader. 0 when there is none.
-      const lostMs = Math.round(this.#leaderLostMs ?? state().events.timeMs);
+      // After a restart, the saved time or the newest command is the last proof of a leader. 0 when there is none.
+      const lostMs = Math.round(this.#leaderLostMs ?? Math.max(this.#savedLeaderMs, state().events.timeMs));
       this.#liveness = new Liveness(this.#livenessContext, signal);
       this.targets = new TargetMonitor(this.#leader, signal);
       const { agentWatch, autopilot, cursors, notify } = this;

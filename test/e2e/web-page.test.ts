@@ -129,7 +129,8 @@ describeWithPeers('the web page', ['chromium'], () => {
   test.each([
     ['overview', '/ui', '1 problem, 1 service failing', 'shop answers'],
     ['check', '/ui/nodes/web/checks/shop-http', 'shop answers', 'Passing by day'],
-    ['node', '/ui/nodes/web', 'web', 'Alive by day'],
+    ['node', '/ui/nodes/web', 'web', 'Available by day'],
+    ['report', '/ui/report', 'Report', 'Download as CSV'],
     ['service', '/ui/services/shop', 'shop', 'Available by day'],
     ['checks', '/ui/checks', 'Checks', 'mail queue'],
     ['status-page', '/status', 'Example status', 'All services are down'],

@@ -1,11 +1,12 @@
-/** `rollcall history NODE|CHECK`: status over time, number of changes and uptime. */
+/** `rollcall history NODE|SERVICE|CHECK`: status over time, number of changes and uptime. */
 
 import { Command } from 'commander';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import { localTimezone } from '../../../proto/text/period.ts';
 import type { ApiHistory } from '../../http/events/history-schemas.ts';
 import { apiOf, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
-import type { Api, Query } from '../http-api.ts';
+import { type Api, HttpError, type Query } from '../http-api.ts';
 import {
   checkNameFields,
   checksNamed,
@@ -15,7 +16,7 @@ import {
   unknownName,
   warnIfHidden,
 } from '../names.ts';
-import { formatHistory, summaryRow } from '../output/format-history.ts';
+import { formatHistory, type ShownHistory, summaryRow } from '../output/format-history.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
@@ -38,7 +39,7 @@ const subjectsMax = 200;
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))
     .argument('<name>', 'a node, service or check; NODE/CHECK if several nodes have the check')
-    .option('--since <time>', 'start: a duration such as 24h, or a time', '24h')
+    .option('--since <time>', 'start: a duration such as 24h or 30d, or a time', '24h')
     .option('--last <n>', 'number of status changes to list', wholeNumber, spansShown)
     .action((name: string, options: Options) =>
       watch(options, io, (screen) => showAll(name, options, screen)),
@@ -47,31 +48,34 @@ export function command(io: Io): Command {
 
 async function showAll(name: string, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const { subjects, count } = await find(api, name);
+  const { subjects, count, isNode } = await find(api, name);
   const wanted = subjects.slice(0, subjectsMax);
   const shown: ApiHistory[] = [];
+  const service = isNode ? [] : await serviceHistory(api, name, options);
   await io.progress(
     () => `Reading history ${shown.length + 1} of ${wanted.length}`,
     async () => {
       for (const subject of wanted) shown.push(await readHistory(api, subject, options));
     },
   );
-  if (shown.every(({ Spans }) => Spans.length === 0)) {
+  // A name that is not in the catalog was also read as that of a removed node.
+  const all = [...service, ...shown.filter(({ Spans }) => count > 0 || Spans.length > 0)];
+  if (all.every(({ Spans }) => Spans.length === 0)) {
     if (count === 0) throw await unknown(api, name, io);
     throw new Exit(exitFailed, `no events of ${stripControlChars(name)} since ${options.since}`);
   }
   const rest =
     count > shown.length ? `… and ${count - shown.length} more; use NODE/CHECK for one of them.\n` : '';
   if (options.format === 'json') {
-    await printJson(io, shown);
+    await printJson(io, all);
     return io.printError(rest);
   }
-  await show(shown, options, io);
+  await show(all, options, io);
   await io.print(rest);
 }
 
 /** Prints the first history with a timeline and the others as a table. */
-async function show([first, ...others]: readonly ApiHistory[], { last }: Options, io: Io): Promise<void> {
+async function show([first, ...others]: readonly ShownHistory[], { last }: Options, io: Io): Promise<void> {
   await io.print(formatHistory(first!, last, io.display));
   if (others.length === 0) return;
   const header = ['Node', 'Check', 'Status', 'Since', 'Changes', 'Up'];
@@ -83,19 +87,46 @@ async function show([first, ...others]: readonly ApiHistory[], { last }: Options
   );
 }
 
+/** The recorded availability of the service with this name; empty if there is none. */
+async function serviceHistory(api: Api, name: string, { since }: Options): Promise<ShownHistory[]> {
+  const path = `/v1/events/history/service/${encodeURIComponent(name)}` as const;
+  const found = await api.json(path, { since, timezone: localTimezone() }).catch((error) => {
+    // The name may be that of a check, and need not be readable as a service.
+    if (error instanceof HttpError && error.status === 403) return null;
+    throw error;
+  });
+  if (found === null || found.Spans.length === 0) return [];
+  const { Since, Until, StatusSince, Uptime, Estimated } = found;
+  const Spans = found.Spans.map(({ Status, From, To }) => {
+    const Seconds = (Date.parse(To || Until) - Date.parse(From)) / 1_000;
+    return { Status: Status || 'unknown', From, To, Seconds, Offset: 0, Output: '' };
+  });
+  const subject = { Service: name, Node: '', Check: '', Since, Until, Truncated: false, Leaderless: [] };
+  const Status = found.Status || 'unknown';
+  return [{ ...subject, Status, StatusSince, Changes: Spans.length - 1, Uptime, Estimated, Spans }];
+}
+
 function readHistory(api: Api, { node, check }: Subject, { since }: Options): Promise<ApiHistory> {
-  return api.json('/v1/events/history', { node, check: check === '' ? undefined : check, since });
+  return api.json('/v1/events/history', {
+    node,
+    check: check === '' ? undefined : check,
+    since,
+    timezone: localTimezone(),
+  });
 }
 
 /**
  * A node with its checks, or all checks of a service or with this id, or NODE/CHECK. `count` is the number of those in the catalog; of too
  * many, `subjects` has the worst. A name that is not in the catalog may belong to a removed node or check that is still in the event log.
  */
-async function find(api: Api, name: string): Promise<{ subjects: readonly Subject[]; count: number }> {
+async function find(
+  api: Api,
+  name: string,
+): Promise<{ subjects: readonly Subject[]; count: number; isNode?: true }> {
   if (name === '') throw new Exit(exitUsage, 'the name is empty');
   if ((await api.json('/v1/lists/nodes', { node: name, limit: '0' })).Total > 0) {
     const { subjects, count } = await findChecks(api, { node: name });
-    return { subjects: [{ node: name, check: '' }, ...subjects], count: count + 1 };
+    return { subjects: [{ node: name, check: '' }, ...subjects], count: count + 1, isNode: true };
   }
   const named = await findChecks(api, { named: name });
   if (named.count > 0) return named;

@@ -1,7 +1,8 @@
-/** Prints the history of a node or check: a summary, a timeline and a table of status changes. */
+/** Prints the history of a node, service or check: a summary, a timeline and a table of status changes. */
 
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { ApiHistory } from '../../http/events/history-schemas.ts';
+import { formatUptime } from '../../ui/text/report.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { timeOrAge } from './age.ts';
 import { firstLine, formatTable } from './table.ts';
@@ -10,22 +11,25 @@ import { wrap } from './width.ts';
 const lineWidth = 60;
 /** From best to worst. A cell of the timeline shows the worst status in its time. */
 const cells: ReadonlyArray<readonly [cell: string, statuses: readonly string[]]> = [
-  ['·', ['', 'pending']],
+  ['·', ['', 'pending', 'unknown']],
   ['─', ['passing', 'alive']],
-  ['░', ['left']],
-  ['▒', ['warning']],
-  ['▓', ['stale']],
+  ['░', ['left', 'maintenance']],
+  ['▒', ['warning', 'degraded']],
+  ['▓', ['stale', 'flapping']],
   ['█', ['critical', 'failed']],
 ];
 
+/** That of a service has its name, and neither a node nor a check. */
+export type ShownHistory = ApiHistory & { readonly Service?: string; readonly Estimated?: boolean };
+
 /** Ends with a newline. */
-export function formatHistory(history: ApiHistory, spansShown: number, display = plainDisplay): string {
+export function formatHistory(history: ShownHistory, spansShown: number, display = plainDisplay): string {
   const { Node, Check, Since, Until, Changes, Uptime, Truncated, Spans } = history;
-  const name = stripControlChars(Check === '' ? Node : `${Node}/${Check}`);
+  const name = stripControlChars(history.Service ?? (Check === '' ? Node : `${Node}/${Check}`));
   const changes = Changes === 1 ? '1 change' : `${Changes} changes`;
   const lines = [
     `${name}: ${stripControlChars(statusText(history.Status))}${history.StatusSince === '' ? '' : ` since ${timeOrAge(history.StatusSince, display)}`}`,
-    `${timeOrAge(Since, display)}  ${changes}, up ${percent(Uptime)}${Truncated ? ', the event log does not reach back to the start' : ''}`,
+    `${timeOrAge(Since, display)}  ${changes}, up ${history.Estimated ? 'about ' : ''}${formatUptime(Uptime)}${Truncated ? ', the event log does not reach back to the start' : ''}`,
     `[${timeline(history)}] ${isTerminal(display) ? 'now' : Until}`,
     ...leaderlessLines(history).flatMap((line) => wrap(line, display.columns)),
     '',
@@ -55,7 +59,14 @@ export function summaryRow(
   { Node, Check, Status, StatusSince, Changes, Uptime }: ApiHistory,
   display: Display,
 ): string[] {
-  return [Node, Check, statusText(Status), timeOrAge(StatusSince, display), String(Changes), percent(Uptime)];
+  return [
+    Node,
+    Check,
+    statusText(Status),
+    timeOrAge(StatusSince, display),
+    String(Changes),
+    formatUptime(Uptime),
+  ];
 }
 
 /** `···──────█──`: each cell is an equal part of the time. */
@@ -76,10 +87,4 @@ function timeline({ Since, Until, Spans }: ApiHistory): string {
 
 function statusText(status: string): string {
   return status === '' ? '(gone)' : status;
-}
-
-/** Rounded down, so that 100 % means no downtime at all. */
-function percent(share: number | null): string {
-  if (share === null) return '-';
-  return share === 1 ? '100 %' : `${(Math.floor(share * 100_000) / 1_000).toFixed(3)} %`;
 }

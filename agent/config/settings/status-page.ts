@@ -1,14 +1,21 @@
-/** `status_page`: the services and incident notes that an agent publishes. */
+/** `status_page`: the services, nodes and incident notes that an agent publishes. */
 
 import { z } from 'zod';
+import { isTimezone } from '../../../proto/schema/notify/hours.ts';
+import { localTimezone } from '../../../proto/text/period.ts';
 import { setting } from '../setting.ts';
 
 export interface StatusPageConfig {
   readonly title: string;
+  readonly timezone: string;
   readonly groups: ReadonlyArray<{
     readonly name: string;
-    /** `service` is the name in the catalog, `name` the published one. */
-    readonly services: ReadonlyArray<{ readonly service: string; readonly name: string }>;
+    /** `subject` is the name in the catalog, `name` the published one. */
+    readonly services: ReadonlyArray<{
+      readonly kind: 'service' | 'node';
+      readonly subject: string;
+      readonly name: string;
+    }>;
   }>;
   /** Newest first. Times are RFC 3339; `end` is '' if it is not known. */
   readonly incidents: ReadonlyArray<Readonly<Record<'title' | 'text' | 'start' | 'end', string>>>;
@@ -20,14 +27,23 @@ const time = z.iso.datetime({
   error: 'must be a time with a zone, such as 2026-11-22T03:00:00+01:00',
 });
 
-const service = z.strictObject({
-  service: name.describe('Name of the service in the catalog.'),
-  name: name.optional().describe('Name on the page; default: the name in the catalog.'),
-});
+const service = z
+  .strictObject({
+    service: name.optional().describe('Name of the service in the catalog.'),
+    node: name.optional().describe('Instead of service: name of a node, such as a target.'),
+    name: name.optional().describe('Name on the page; default: the name in the catalog.'),
+  })
+  .refine((entry) => (entry.service === undefined) !== (entry.node === undefined), {
+    error: 'needs either service or node',
+  });
 
 const group = z.strictObject({
   name: name.describe('Heading of the group.'),
-  services: z.array(service).min(1).max(50).describe('Services of the group, in the order of the page.'),
+  services: z
+    .array(service)
+    .min(1)
+    .max(50)
+    .describe('Services and nodes of the group, in the order of the page.'),
 });
 
 const incident = z
@@ -46,6 +62,10 @@ const incident = z
 const statusPageSchema = z
   .strictObject({
     title: name.describe('Title of the page; default: Status.'),
+    timezone: z
+      .string()
+      .refine(isTimezone, { error: 'must be a time zone such as Europe/Berlin' })
+      .describe('Time zone of the days; default: that of this host.'),
     groups: z.array(group).max(20).describe('Groups of published services.'),
     incidents: z.array(incident).max(100).describe('Notes about incidents and planned work.'),
   })
@@ -64,14 +84,19 @@ export const statusPageSettings = {
 
 function statusPageOf({
   title = 'Status',
+  timezone = localTimezone(),
   groups = [],
   incidents = [],
 }: z.output<typeof statusPageSchema>): StatusPageConfig {
   return {
     title,
+    timezone,
     groups: groups.map(({ name, services }) => ({
       name,
-      services: services.map(({ service, name = service }) => ({ service, name })),
+      services: services.map(({ service, node, name }) => {
+        const subject = service ?? node!;
+        return { kind: service === undefined ? 'node' : 'service', subject, name: name ?? subject };
+      }),
     })),
     incidents: incidents
       .map(({ title, text = '', start, end = '' }) => ({ title, text, start, end }))

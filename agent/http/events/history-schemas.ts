@@ -29,19 +29,28 @@ const history = z.object({
 });
 export type ApiHistory = JsonOf<typeof history>;
 
+const since = 'A duration such as `24h` (the default) or `30d`, a day, or a time.';
+const timezone = 'Of days and of times without an offset, such as `Europe/Berlin`. Default: `UTC`.';
+
 export const operations = {
   'GET /v1/events/history': {
     summary: 'The changes of a node or check over time, and its uptime.',
     query: {
       node: 'Name of the node.',
       check: 'Id of a check; default: the node itself.',
-      since: 'A duration such as `24h` (the default), or a time.',
+      since,
+      timezone,
     },
     answer: history,
   },
   'GET /v1/events/history/service/{service}': {
     summary: 'The availability of a service over time.',
-    query: { since: 'A duration such as `24h` (the default), or a time.' },
+    query: { since, timezone },
+    answer: availability,
+  },
+  'GET /v1/events/history/node/{node}': {
+    summary: 'The availability of a node over time.',
+    query: { since, timezone },
     answer: availability,
   },
 } satisfies Operations;

@@ -1,14 +1,16 @@
 /** `/v1/events/history`: the changes of one node, check or service over time, and its uptime. */
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Rpc, RpcCalls } from '../../../proto/rpc.ts';
+import type { Rpc, RpcCalls, SubjectKind } from '../../../proto/rpc.ts';
 import type { Availability } from '../../../proto/schema/status-page.ts';
-import { parseDuration } from '../../../proto/text/duration.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
+import type { Calendar } from '../../../proto/text/period.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { positionHeaders } from './event-request.ts';
 import type { ApiHistory } from './history-schemas.ts';
+import { calendarOf, recordedDays, timeOf } from './periods.ts';
+import { figuresJson } from './report.ts';
 
 const schemas = () => import('./history-schemas.ts');
 
@@ -16,7 +18,11 @@ export const historyRoutes = defineRoutes(schemas, {
   'GET /v1/events/history': { access: { inHandler: ['node:read', 'service:read'] }, handler: history },
   'GET /v1/events/history/service/{service}': {
     access: { inHandler: ['service:read'] },
-    handler: serviceHistory,
+    handler: (request, context) => availability('service', request, context),
+  },
+  'GET /v1/events/history/node/{node}': {
+    access: { inHandler: ['node:read'] },
+    handler: (request, context) => availability('node', request, context),
   },
 });
 
@@ -33,31 +39,61 @@ async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promi
   const node = request.get('node');
   if (node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node name');
   const check = request.get('check');
-  const sinceMs = parseSince(request.get('since'), clock.wallMs());
+  const sinceMs = sinceOf(request, calendarOf(request), clock.wallMs());
   const found = await rpc.call('events.history', { node, check, sinceMs }, { timeoutMs: indexTimeoutMs });
   return json(historyJson(node, check, sinceMs, found), positionHeaders(found.logId, found.offset));
 }
 
-/** `[?since=24h|RFC3339]`. The response names no nodes, so the right to the service is enough. */
-async function serviceHistory(
+async function availability(
+  kind: SubjectKind,
   request: ApiRequest,
   { rpc, clock }: RouteContext,
 ): Promise<ApiResponse<Availability>> {
-  const name = request.required('Missing service name');
-  return json(await readAvailability(rpc, name, parseSince(request.get('since'), clock.wallMs())));
+  const name = request.required(`Missing ${kind} name`);
+  const calendar = calendarOf(request);
+  const nowMs = clock.wallMs();
+  return json(
+    await readAvailability(rpc, kind, name, daysSince(calendar, sinceOf(request, calendar, nowMs), nowMs)),
+  );
 }
 
-export async function readAvailability(rpc: Rpc, name: string, sinceMs: number): Promise<Availability> {
-  const { status, spans, untilMs } = await rpc.call(
-    'events.serviceHistory',
-    { name, sinceMs },
-    { timeoutMs: indexTimeoutMs },
-  );
-  const starts = spans.map(({ fromMs }) => isoTime(fromMs));
+/** A period until now, in Unix milliseconds, and its days. */
+export interface Days {
+  readonly sinceMs: number;
+  readonly dayStartsMs: readonly number[];
+  readonly dates: readonly string[];
+}
+
+export function daysSince(calendar: Calendar, sinceMs: number, nowMs: number): Days {
+  const dayStartsMs = recordedDays(calendar, sinceMs, nowMs, nowMs);
+  return { sinceMs, dayStartsMs, dates: dayStartsMs.map((startMs) => calendar.date(startMs)) };
+}
+
+export async function readAvailability(
+  rpc: Rpc,
+  kind: SubjectKind,
+  name: string,
+  { sinceMs, dayStartsMs, dates }: Days,
+): Promise<Availability> {
+  const found = await rpc.call('availability.read', { kind, name, sinceMs, dayStartsMs });
+  const starts = found.spans.map(({ fromMs }) => isoTime(fromMs));
+  const { Uptime, Estimated } = figuresJson(found.figures);
   return {
-    Status: status,
-    Until: isoTime(untilMs),
-    Spans: spans.map((span, at) => ({ Status: span.status, From: starts[at]!, To: starts[at + 1] ?? '' })),
+    Status: found.status,
+    StatusSince: found.statusSinceMs === null ? '' : isoTime(found.statusSinceMs),
+    Since: isoTime(sinceMs),
+    Until: isoTime(found.untilMs),
+    Uptime,
+    Estimated,
+    Spans: found.spans.map(({ status }, at) => ({
+      Status: status,
+      From: starts[at]!,
+      To: starts[at + 1] ?? '',
+    })),
+    Days: found.days.map((day, at) => {
+      const { UpSeconds, DownSeconds, MaintenanceSeconds, UnknownSeconds, Estimated } = figuresJson(day);
+      return { Date: dates[at]!, UpSeconds, DownSeconds, MaintenanceSeconds, UnknownSeconds, Estimated };
+    }),
   };
 }
 
@@ -90,15 +126,6 @@ function historyJson(
   };
 }
 
-/** A duration before now, or a time. Returns Unix milliseconds. */
-function parseSince(text: string, nowMs: number): number {
-  if (text === '') return nowMs - sinceDefaultMs;
-  const duration = parseDuration(text);
-  if (duration.ok && duration.ms > 0) return Math.max(0, nowMs - duration.ms);
-  const timeMs = Date.parse(text);
-  if (timeMs >= 0 && /^\d{4}-/.test(text)) return timeMs;
-  throw new ExpectedError(
-    'BAD_REQUEST',
-    'Invalid since: it must be a duration such as 24h or a time such as 2026-11-22T03:00:00Z',
-  );
+function sinceOf(request: ApiRequest, calendar: Calendar, nowMs: number): number {
+  return timeOf(request, 'since', calendar, nowMs) ?? nowMs - sinceDefaultMs;
 }

@@ -1,15 +1,16 @@
 /** The public status page (`status_page`). It needs no token: the configuration selects what is published, and the request selects nothing. */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import type { ProblemList } from '../../../proto/schema/rpc/problems.ts';
 import type { Availability, StatusPage } from '../../../proto/schema/status-page.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
+import { Calendar } from '../../../proto/text/period.ts';
 import type { StatusPageConfig } from '../../config/agent-config.ts';
 import { ResponseCache } from '../consul/response-cache.ts';
-import { readAvailability } from '../events/history.ts';
+import { type Days, daysSince, readAvailability } from '../events/history.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { page, rootRoutes } from '../root.ts';
 import { defineRoutes, type Route, type RouteContext, type Routes } from '../route.ts';
 
-const historyMs = 30 * 86_400_000;
+const daysShown = 90;
 const timeoutMs = 3_000;
 
 const html: Route<never> = {
@@ -61,23 +62,33 @@ function configOf({ config }: RouteContext): StatusPageConfig {
 }
 
 async function readPage(config: StatusPageConfig, context: RouteContext): Promise<StatusPage> {
-  const found = await readServices(config, context).catch((error: unknown) => {
+  const nowMs = context.clock.wallMs();
+  const calendar = new Calendar(config.timezone);
+  const days = daysSince(calendar, calendar.dayStart(nowMs, 1 - daysShown), nowMs);
+  const found = await readAll(config, days, context).catch((error: unknown) => {
     // The message is not published: it may have names and addresses of servers.
     if (isExpected(error)) return null;
     throw error;
   });
   const now = new Date(context.clock.wallMs()).toISOString();
-  const unknown = { Status: '', Until: now, Spans: [] };
+  const period = { Since: isoTime(days.sinceMs), Until: now };
+  const unknown = {
+    Status: '',
+    StatusSince: '',
+    ...period,
+    Uptime: null,
+    Estimated: false,
+    Spans: [],
+    Days: [],
+  };
   return {
     Title: config.title,
     Time: now,
+    Timezone: config.timezone,
     Stale: found === null,
     Groups: config.groups.map((group) => ({
       Name: group.name,
-      Services: group.services.map(({ service, name }) => ({
-        Name: name,
-        ...(found?.get(service) ?? unknown),
-      })),
+      Services: group.services.map((entry) => ({ Name: entry.name, ...(found?.get(entry) ?? unknown) })),
     })),
     Incidents: config.incidents.map(({ title, text, start, end }) => ({
       Title: title,
@@ -88,28 +99,12 @@ async function readPage(config: StatusPageConfig, context: RouteContext): Promis
   };
 }
 
-/** By the name of the service. Null without a leader: the catalog would show failed services as passing. */
-async function readServices({ groups }: StatusPageConfig, { rpc, clock }: RouteContext) {
+/** By the entry of the configuration. Null without a leader: nothing is known about the present then. */
+async function readAll({ groups }: StatusPageConfig, days: Days, { rpc }: RouteContext) {
   if ((await rpc.call('status', {}, { timeoutMs })).leaderName === '') return null;
-  const list = await rpc.call('problems.list', { ofServices: true }, { timeoutMs });
-  const found = new Map<string, Availability>();
+  const found = new Map<object, Availability>();
   // One after the other, so that the server does other work in between.
-  for (const { service } of groups.flatMap(({ services }) => services)) {
-    const history = await readAvailability(rpc, service, Math.max(0, clock.wallMs() - historyMs));
-    found.set(service, { ...history, Status: currentStatus(service, list, history.Status) });
-  }
+  for (const entry of groups.flatMap(({ services }) => services))
+    found.set(entry, await readAvailability(rpc, entry.kind, entry.subject, days));
   return found;
-}
-
-/** `recorded` is the newest status of the history, which knows neither `min_passing` nor the hosts that were shut down. */
-export function currentStatus(
-  service: string,
-  { problems, services }: ProblemList,
-  recorded: string,
-): string {
-  const counts = services.find(({ name }) => name === service);
-  if (counts === undefined || recorded === 'maintenance') return recorded;
-  const isFailing = problems.some(({ kind, serviceName }) => kind === 'service' && serviceName === service);
-  if (!isFailing && counts.stopped === 0) return recorded;
-  return counts.healthy > 0 ? 'degraded' : 'critical';
 }

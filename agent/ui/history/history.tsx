@@ -1,11 +1,14 @@
 /** The last hours, days and weeks of a check, node or service: a bar of its statuses, uptime by day, and its changes. */
 import { useState } from 'preact/hooks';
+import type { Availability } from '../../../proto/schema/status-page.ts';
+import { Calendar, localTimezone } from '../../../proto/text/period.ts';
 import type { ApiHistory, ApiSpan } from '../../http/events/history-schemas.ts';
+import { withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { useMore } from '../parts/more.tsx';
 import { Output } from '../parts/output.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
-import { daysShown, periodOf, type Timeline, withoutNodeFailures } from '../text/history.ts';
+import { daysOfCheck, daysShown, periodOf } from '../text/history.ts';
 import { formatAge, formatTime } from '../text/time.ts';
 import { StatusBar } from './status-bar.tsx';
 import { Uptime } from './uptime.tsx';
@@ -21,7 +24,7 @@ type Range = keyof typeof ranges;
 const allDays = `${daysShown * 24}h`;
 const everyMs = 60_000;
 
-/** `check` is '' for the node itself. Loads the history again when `version` changes. */
+/** Of a check. Loads the history again when `version` changes. */
 export function useHistory(node: string, check: string, version: unknown, since = allDays) {
   return usePolled<ApiHistory>(
     `/v1/events/history?${new URLSearchParams({ node, check, since })}`,
@@ -30,28 +33,41 @@ export function useHistory(node: string, check: string, version: unknown, since 
   )[0];
 }
 
-export function NodeHistory({ node, version }: { node: string; version: unknown }) {
-  return <History history={useHistory(node, '', version)} good="Alive" />;
-}
-
 export function CheckHistory({ node, check, version }: { node: string; check: string; version: unknown }) {
   const own = useHistory(node, check, version);
-  const ofNode = useHistory(node, '', version);
-  const hasBoth = typeof own === 'object' && typeof ofNode === 'object';
   return (
     <>
-      <History history={hasBoth ? withoutNodeFailures(own, ofNode) : own} good="Passing" />
+      <History history={own} good="Passing" />
       {typeof own === 'object' && <Changes history={own} />}
     </>
   );
 }
 
-export function ServiceHistory({ name, version }: { name: string; version: unknown }) {
-  const path = `/v1/events/history/service/${encodeURIComponent(name)}?since=${allDays}`;
-  return <History history={usePolled<Timeline>(path, everyMs, version)[0]} good="Available" />;
+/** The recorded availability, as in the report. */
+export function AvailabilityHistory({
+  kind,
+  name,
+  version,
+}: {
+  kind: 'service' | 'node';
+  name: string;
+  version: unknown;
+}) {
+  const timezone = localTimezone();
+  const calendar = new Calendar(timezone);
+  // One more day, so that the bar has 30 whole ones.
+  const since = calendar.date(calendar.dayStart(Date.now(), -daysShown));
+  const path = withParams(`/v1/events/history/${kind}/${encodeURIComponent(name)}`, { since, timezone });
+  return <History history={usePolled<Availability>(path, everyMs, version)[0]} good="Available" />;
 }
 
-function History({ history, good }: { history: Timeline | string | undefined; good: string }) {
+function History({
+  history,
+  good,
+}: {
+  history: Availability | ApiHistory | string | undefined;
+  good: string;
+}) {
   const [chosen, setRange] = useState<Range>();
   if (history === undefined) return <p class="quiet">Loading the history …</p>;
   if (typeof history === 'string') return <p class="quiet">The history cannot be loaded: {history}</p>;
@@ -75,7 +91,7 @@ function History({ history, good }: { history: Timeline | string | undefined; go
       </div>
       <StatusBar history={history} period={period} />
       <h3>{good} by day</h3>
-      <Uptime history={history} />
+      <Uptime days={'Days' in history ? history.Days.slice(-daysShown) : daysOfCheck(history, daysShown)} />
     </section>
   );
 }

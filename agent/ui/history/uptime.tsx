@@ -1,41 +1,52 @@
 /** One box for each day, and the uptime in percent. */
-import { type Day, daysShown, type Timeline, uptimeByDay, uptimeOf } from '../text/history.ts';
-import { formatAge, formatDay, formatShare } from '../text/time.ts';
+import { type Day, uptimeOf } from '../text/history.ts';
+import { formatAge, formatDate, formatShare } from '../text/time.ts';
 
-export function Uptime({ history }: { history: Timeline }) {
-  const days = uptimeByDay(history, daysShown);
-  const share = (some: readonly Day[]) => {
-    const uptime = uptimeOf(some);
-    return uptime === null ? 'unknown' : formatShare(uptime);
-  };
+/** The oldest day first; the last one is today. */
+export function Uptime({ days }: { days: readonly Day[] }) {
   return (
     <>
-      <ol class="days">
+      <ol class={days.length > 31 ? 'days many' : 'days'}>
         {days.map((day) => (
-          <li key={day.fromMs} class={toneOfDay(day)}>
+          <li key={day.Date} class={toneOfDay(day)}>
             <span class="tip">{describeDay(day)}</span>
           </li>
         ))}
       </ol>
       <p class="uptime">
         <span>
-          {days.length} days: {share(days)}
+          {days.length} days: {shareText(days)}
         </span>{' '}
-        <span>7 days: {share(days.slice(-7))}</span> <span>Today: {share(days.slice(-1))}</span>
+        <span>7 days: {shareText(days.slice(-7))}</span> <span>Today: {shareText(days.slice(-1))}</span>
       </p>
     </>
   );
 }
 
-function toneOfDay({ knownMs, upMs, downMs }: Day): string {
-  if (knownMs === 0) return 'unknown';
-  if (upMs === knownMs) return 'good';
-  return downMs < knownMs / 100 ? 'warn' : 'bad';
+function shareText(days: readonly Day[]): string {
+  const uptime = uptimeOf(days);
+  if (uptime === null) return 'unknown';
+  return `${days.some(({ Estimated }) => Estimated) ? 'about ' : ''}${formatShare(uptime)}`;
+}
+
+function toneOfDay(day: Day): string {
+  const uptime = uptimeOf([day]);
+  if (uptime === null) return 'unknown';
+  if (uptime === 1) return 'good';
+  return day.DownSeconds < (day.UpSeconds + day.DownSeconds + (day.WarningSeconds ?? 0)) / 100
+    ? 'warn'
+    : 'bad';
 }
 
 function describeDay(day: Day): string {
-  const uptime = uptimeOf([day]);
-  if (uptime === null) return `${formatDay(day.fromMs)}: no data`;
-  const down = day.downMs === 0 ? '' : `, failed for ${formatAge(day.downMs)}`;
-  return `${formatDay(day.fromMs)}: ${formatShare(uptime)}${down}`;
+  const lengths = {
+    'failed for': day.DownSeconds,
+    maintenance: day.MaintenanceSeconds,
+    unknown: day.UnknownSeconds,
+  };
+  const texts = Object.entries(lengths).flatMap(([text, seconds]) =>
+    seconds === 0 ? [] : [`${text} ${formatAge(seconds * 1_000)}`],
+  );
+  if (uptimeOf([day]) !== null) texts.unshift(shareText([day]));
+  return `${formatDate(day.Date)}: ${texts.join(', ') || 'no data'}`;
 }

@@ -1,7 +1,7 @@
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { useList } from '../data/lists.ts';
 import { FailureStorySection } from '../history/failure.tsx';
-import { NodeHistory } from '../history/history.tsx';
+import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
 import { Actions } from '../parts/actions.tsx';
@@ -49,7 +49,7 @@ export function NodePage({ name }: { name: string }) {
       )}
       {node?.AppliedAs === 'targets' && <TargetAgents target={name} />}
       {node?.State === 'alive' && <Values checks={checks?.Rows ?? []} />}
-      <NodeHistory node={name} version={`${node?.State} ${node?.Since}`} />
+      <AvailabilityHistory kind="node" name={name} version={`${node?.Status} ${node?.Since}`} />
       <RecordedEvents params={{ node: name }} />
     </>
   );

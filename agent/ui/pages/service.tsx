@@ -1,6 +1,6 @@
 import type { ListedInstance } from '../../../proto/schema/lists.ts';
 import { useList } from '../data/lists.ts';
-import { ServiceHistory } from '../history/history.tsx';
+import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
 import { Actions } from '../parts/actions.tsx';
@@ -40,7 +40,7 @@ export function ServicePage({ name }: { name: string }) {
       )}
       {service !== undefined && <Actions service={name} />}
       <ProblemList selection={{ service: name }} />
-      {service !== undefined && <ServiceHistory name={name} version={service.Status} />}
+      <AvailabilityHistory kind="service" name={name} version={service?.Status} />
       {(Total > 5 || Total > Rows.length) && (
         <SearchBar
           what="instances"

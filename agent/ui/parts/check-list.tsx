@@ -3,7 +3,6 @@ import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { useHistory } from '../history/history.tsx';
 import { StatusBar } from '../history/status-bar.tsx';
 import { checkHref } from '../route.ts';
-import { type Timeline, withoutNodeFailures } from '../text/history.ts';
 import { Output } from './output.tsx';
 import { Since } from './since.tsx';
 import { Status, toneOf } from './status.tsx';
@@ -12,8 +11,7 @@ const dayMs = 86_400_000;
 
 /** Each bar is a request, so the list must be short, and not empty. */
 export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
-  const { Node, NodeState, NodeSince } = checks[0]!;
-  const ofNode = useHistory(Node, '', NodeSince, '24h');
+  const { Node, NodeState } = checks[0]!;
   const isFailed = NodeState === 'failed';
   return (
     <ul class="checks">
@@ -26,7 +24,7 @@ export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
             </a>
             {!isFailed && <Since ms={Date.parse(check.Since)} />}
           </div>
-          {typeof ofNode === 'object' && <DayBar check={check} ofNode={ofNode} />}
+          <DayBar check={check} />
           {toneOf(check.Status) !== 'good' && <Output text={check.Output || check.Notes} lines={3} />}
         </li>
       ))}
@@ -34,11 +32,9 @@ export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
   );
 }
 
-function DayBar({ check, ofNode }: { check: ListedCheck; ofNode: Timeline }) {
-  const history = useHistory(check.Node, check.ID, check.Since, '24h');
+function DayBar({ check }: { check: ListedCheck }) {
+  const history = useHistory(check.Node, check.ID, `${check.Since} ${check.NodeSince}`, '24h');
   if (typeof history !== 'object') return <div class="bar small" />;
   const toMs = Date.parse(history.Until);
-  return (
-    <StatusBar history={withoutNodeFailures(history, ofNode)} period={{ fromMs: toMs - dayMs, toMs }} small />
-  );
+  return <StatusBar history={history} period={{ fromMs: toMs - dayMs, toMs }} small />;
 }

@@ -22,6 +22,7 @@ const tones: Readonly<Record<string, string>> = {
   warning: 'warn',
   suspect: 'warn',
   degraded: 'warn',
+  flapping: 'bad',
   passing: 'good',
   alive: 'good',
 };

@@ -41,7 +41,9 @@ function Content({ page }: { page: StatusPage }) {
       <p class={`banner headline ${tone}`} role="status">
         <strong>{text}</strong>
       </p>
-      <p class="freshness">Updated {formatFull(nowMs)}</p>
+      <p class="freshness">
+        Updated {formatFull(nowMs)}. Days are in the time zone {page.Timezone}.
+      </p>
       <Notes
         title="Notices"
         incidents={Incidents.filter((incident) => !past.includes(incident))}
@@ -68,7 +70,7 @@ function Group({ group, isStale }: { group: StatusPage['Groups'][number]; isStal
                 <h3>{service.Name}</h3>
                 <Status status={status} label={labels[status] ?? status} />
               </div>
-              {service.Spans.length > 0 && <Uptime history={service} />}
+              {service.Spans.length > 0 && <Uptime days={service.Days} />}
             </li>
           );
         })}

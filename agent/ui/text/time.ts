@@ -39,8 +39,9 @@ export function formatClock(timeMs: number): string {
   return clock.format(timeMs);
 }
 
-export function formatDay(timeMs: number): string {
-  return day.format(timeMs);
+/** `date` is a day such as `2026-11-22`, in whatever time zone. */
+export function formatDate(date: string): string {
+  return day.format(new Date(`${date}T12:00`));
 }
 
 export function formatDateTime(timeMs: number): string {

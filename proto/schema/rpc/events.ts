@@ -89,21 +89,12 @@ export interface LeaderLossTime {
   readonly toMs: number;
 }
 
-/** Availability of a service: `passing` if all its instances are healthy, `degraded` if some are, `critical` if none is, '' if unknown. */
-export interface ServiceHistoryAnswer {
-  /** The current availability, or `maintenance`. */
-  readonly status: string;
-  /** Oldest first. Each span ends where the next one begins. */
-  readonly spans: ReadonlyArray<Pick<HistorySpan, 'status' | 'fromMs'>>;
-  readonly untilMs: number;
-}
-
 export interface HistoryAnswer {
   /** Oldest first. */
   readonly spans: readonly HistorySpan[];
   /** Number of changes since `sinceMs`, including those whose periods were omitted. */
   readonly changes: number;
-  /** Healthy time and known time, until `untilMs`. */
+  /** Healthy time and known time, until `untilMs`. For a node, these are its recorded up time, and that plus its down time. */
   readonly upMs: number;
   readonly knownMs: number;
   readonly untilMs: number;
@@ -124,7 +115,4 @@ export const eventRpc = {
   'events.read': stream(readParams).yields<StreamRecord>(),
   'events.search': call(eventSearch).returns<FoundEvents>(),
   'events.history': call(historyQuery).returns<HistoryAnswer>(),
-  'events.serviceHistory': call(
-    z.object({ name: z.string().min(1), sinceMs: z.number().nonnegative() }),
-  ).returns<ServiceHistoryAnswer>(),
 };

@@ -3,6 +3,7 @@ export * from './acknowledgements.ts';
 export * from './acl.ts';
 export * from './agents.ts';
 export * from './applied.ts';
+export * from './availability.ts';
 export * from './catalog.ts';
 export * from './cluster.ts';
 export * from './cursors.ts';

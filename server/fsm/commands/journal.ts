@@ -13,6 +13,7 @@ import {
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
+import { type RecordChange, recordNode } from '../../availability/record.ts';
 import { startsAnew } from '../../problems/checks.ts';
 import { type ProblemsState, setIn } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
@@ -31,15 +32,19 @@ export interface JournalBody {
 
 /** Returns the last revision of this journal in the catalog. */
 export function applyJournal(
-  change: Change<ProblemsState>,
+  change: Change<ProblemsState> & RecordChange,
   body: JournalBody,
 ): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);
   if ('error' in row) return row;
+  // The node has joined or returned now, whenever its records were observed.
+  if (change.events.length > 0) recordNode(change, row.name, change.timeMs);
+  const beforeRecord = availabilityRecorder(change, row.name);
   let revision = startOf(row, body);
   for (const record of body.records) {
     if (record.revision <= revision || revisionBefore(record) > revision) continue;
     revision = record.revision;
+    beforeRecord(record);
     applyRecord(change, row.name, record);
   }
   if (row.journalId !== body.journalId || row.revision !== revision) {
@@ -47,6 +52,29 @@ export function applyJournal(
     change.catalog.advanceJournal(row.name, body.journalId, revision);
   }
   return { revision };
+}
+
+/** Records that are closer in time count as one change of availability, such as a service and its checks. */
+const togetherMs = 500;
+
+/**
+ * One delivery can have a failure and its recovery. Call the result before each record: it records the state that the earlier ones have
+ * left. The state after the last is recorded as for any command.
+ */
+function availabilityRecorder(change: RecordChange, node: string): (record: JournalRecord) => void {
+  const checks = new Set<string>();
+  let firstMs: number | null = null;
+  return (record) => {
+    const observedMs = observedMsOf(change, record);
+    const isRepeated = record.kind === 'check.status' && checks.has(record.check);
+    if (firstMs !== null && (isRepeated || observedMs - firstMs > togetherMs)) {
+      recordNode(change, node, firstMs);
+      checks.clear();
+      firstMs = null;
+    }
+    firstMs ??= observedMs;
+    if (record.kind === 'check.status') checks.add(record.check);
+  };
 }
 
 /**

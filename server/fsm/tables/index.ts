@@ -4,6 +4,7 @@ import { acknowledgementsTable } from './acknowledgements.ts';
 import { aclTable } from './acl.ts';
 import { appliedTable } from './applied.ts';
 import { autopilotTable } from './autopilot.ts';
+import { availabilityTable } from './availability.ts';
 import { catalogTable } from './catalog.ts';
 import { clusterTable } from './cluster.ts';
 import { cursorsTable } from './cursors.ts';
@@ -38,5 +39,6 @@ export const tableList = [
   serverWarningsTable,
   problemsTable,
   appliedTable,
+  availabilityTable,
   restoreTable,
 ] as const;

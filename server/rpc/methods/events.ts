@@ -44,13 +44,6 @@ export const eventMethods = defineMethods(eventRpc, {
     idempotency: 'read',
     handle: (query, { consensus, caller }) => consensus.history.read(query, caller.access()),
   },
-  'events.serviceHistory': {
-    // The answer names no nodes.
-    access: ({ name }, { caller }) => caller.access().require('service:read', name),
-    runsOn: 'any',
-    idempotency: 'read',
-    handle: ({ name, sinceMs }, { consensus }) => consensus.history.readService(name, sinceMs),
-  },
 });
 
 /** A server that lacks older events, for example after it has joined, asks one that has them. If none has, they are a gap. */

@@ -6,6 +6,7 @@ import { acknowledgementMethods } from './acknowledgements.ts';
 import { aclMethods } from './acl.ts';
 import { agentMethods } from './agents.ts';
 import { appliedMethods } from './applied.ts';
+import { availabilityMethods } from './availability.ts';
 import { catalogMethods } from './catalog.ts';
 import { clusterMethods } from './cluster.ts';
 import { cursorMethods } from './cursors.ts';
@@ -28,6 +29,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...aclMethods,
   ...agentMethods,
   ...appliedMethods,
+  ...availabilityMethods,
   ...catalogMethods,
   ...clusterMethods,
   ...cursorMethods,

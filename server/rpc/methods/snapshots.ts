@@ -7,6 +7,7 @@ import { snapshotRpc } from '../../../proto/schema/rpc/snapshots.ts';
 import { filterSliced } from '../../../proto/slices/lists.ts';
 import { iterateSliced, runSliced, startRead } from '../../../proto/slices/scheduler.ts';
 import { snapshotBytes } from '../../../proto/store/snapshot-file.ts';
+import { timeAt } from '../../availability/read.ts';
 import type { CommandBody } from '../../fsm/command.ts';
 import { isRestored, recordsIn } from '../../fsm/restore-snapshot.ts';
 import { encodeState } from '../../fsm/snapshot.ts';
@@ -41,8 +42,14 @@ async function* save(
   signal: AbortSignal,
 ): AsyncGenerator<Save['item'], void, undefined> {
   const { raftNode, snapshotter } = consensus;
-  const { header, view } = await startRead(context.clock, () => snapshotter.capture());
+  const { header, view, time } = await startRead(context.clock, () => ({
+    ...snapshotter.capture(),
+    time: timeAt(consensus.fsm.state, consensus.now()),
+  }));
   const records = await runSliced(context.clock, filterSliced(view.records, isRestored));
+  // Availability is known until now, however old the last command is.
+  const timeIndex = records.findLastIndex(([kind]) => kind === 'recordTime');
+  if (timeIndex !== -1) records[timeIndex] = ['recordTime', time];
   const bytes = () => snapshotBytes(header, iterateSliced(context.clock, encodeState({ ...view, records })));
   const hash = createHash('sha256');
   let size = 0;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ApiHistory } from '../../../agent/http/events/history-schemas.ts';
-import { uptimeByDay, uptimeOf, withoutNodeFailures } from '../../../agent/ui/text/history.ts';
+import { daysOfCheck, uptimeOf } from '../../../agent/ui/text/history.ts';
 import { formatAge, formatShare } from '../../../agent/ui/text/time.ts';
 
 const hourMs = 3_600_000;
@@ -22,9 +22,9 @@ test('uptime by day uses local days and only the time with a known status', () =
       span('passing', midnight + 3 * hourMs, null),
     ],
   } as unknown as ApiHistory;
-  const days = uptimeByDay(history, 3);
+  const days = daysOfCheck(history, 3);
   expect(days.map((day) => uptimeOf([day]))).toEqual([null, 0.75, 0.75]);
-  expect(days.at(-1)).toMatchObject({ fromMs: midnight, toMs: noon });
+  expect(days.at(-1)).toMatchObject({ Date: '2026-12-21', UpSeconds: 9 * 3_600 });
   expect(uptimeOf(days)).toBe(0.75);
 });
 
@@ -43,11 +43,4 @@ test.each([
   [100 * hourMs, '4 days'],
 ])('%i ms are %s', (ms, text) => {
   expect(formatAge(ms)).toBe(text);
-});
-
-test('a check does not count as passing while its node is failed', () => {
-  const Until = new Date(40).toISOString();
-  const node = { Until, Spans: [span('alive', 0, 20), span('failed', 20, 30), span('alive', 30, null)] };
-  const { Spans } = withoutNodeFailures({ Until, Spans: [span('passing', 10, null)] }, node);
-  expect([span('passing', 10, 20), span('', 20, 30), span('passing', 30, null)]).toMatchObject(Spans);
 });

@@ -13,7 +13,10 @@ function historyOf(
   const clock = new VirtualClock();
   clock.wallMs = () => startMs + 3_600_000;
   const ports = { source: logOf(harness, first), clock, state: () => harness.fsm.state };
-  const history = new History({ ...ports, elapsedMs: () => harness.elapsedMs });
+  const history = new History({
+    ...ports,
+    now: () => ({ wallMs: ports.clock.wallMs(), elapsedMs: harness.elapsedMs, leaderlessSinceMs: null }),
+  });
   return (query) => history.read({ node: 'web-1', check: '', sinceMs: 0, ...query });
 }
 
@@ -43,7 +46,9 @@ test("history of a check has the agent's times and no other checks", async () =>
   ]);
   expect(seen).toEqual([
     ['passing', 1_000, 3_000],
-    ['critical', 3_000, 9_000],
+    ['critical', 3_000, 4_000],
+    ['unknown', 4_000, 5_000],
+    ['critical', 5_000, 9_000],
     ['passing', 9_000, null],
   ]);
   expect(answer.spans[1]).toMatchObject({ output: 'run 3000', offset: 4 });
@@ -53,8 +58,8 @@ test("history of a check has the agent's times and no other checks", async () =>
 test('the uptime is computed up to now', async () => {
   const { upMs, knownMs, untilMs } = await historyOf(flapping())({ check: 'http' });
   expect(untilMs - startMs).toBe(3_600_000);
-  expect(knownMs).toBe(3_600_000 - 1_000);
-  expect(upMs).toBe(knownMs - 6_000);
+  expect(knownMs).toBe(3_600_000 - 2_000);
+  expect(upMs).toBe(knownMs - 5_000);
 });
 
 test("history of a node has the leader's times", async () => {
@@ -229,4 +234,15 @@ test('an event from a clock that was ahead hides no failure after its time has p
   harness.elapsedMs = 11 * hourMs;
   const { upMs, knownMs } = await historyOf(harness)({});
   expect(knownMs - upMs).toBe(hourMs);
+});
+
+test('a check is unknown, not passing, while its node is failed', async () => {
+  const harness = new FsmHarness();
+  harness.journal('web-1', [{ ...put(1, checkOf('http')), observedAtMs: startMs + 1_000 }]);
+  harness.failed('web-1');
+  expect(await historyOf(harness)({ check: 'http' })).toMatchObject({
+    spans: [{ status: 'passing' }, { status: 'unknown', fromMs: startMs + 2_000, output: '' }],
+    statusSinceMs: startMs + 2_000,
+    knownMs: 1_000,
+  });
 });

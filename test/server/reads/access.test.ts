@@ -107,7 +107,7 @@ test('histories, newest outputs and measured values need the right to the servic
     const target = { node: 'db-1', check: `check-${name}` };
     const calls = [
       as.call('events.history', { ...target, sinceMs: 0 }),
-      as.call('events.serviceHistory', { name, sinceMs: 0 }),
+      as.call('availability.read', { kind: 'service', name, sinceMs: 0, dayStartsMs: [] }),
       as.call('agent.output', { node: 'db-1', checks: ['check-shop', target.check] }),
       as.call('agent.values', target),
     ];

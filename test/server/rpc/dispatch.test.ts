@@ -88,6 +88,16 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'targets.report': [ownNode, { ...member, session: 's', sequence: 1, isComplete: true, results: [] }],
   'autopilot.config': [readers, {}],
   'autopilot.configure': [operators, { config, ifIndex: null }],
+  'availability.read': [managers, { kind: 'service', name: 'shop', sinceMs: 0, dayStartsMs: [] }],
+  'availability.report': [
+    ['management', 'agent', 'otherAgent', 'posingAgent', ...servers],
+    {
+      ...{ kind: '', names: [], text: '', offset: 0, limit: null, withIncidents: false },
+      sinceMs: 0,
+      untilMs: null,
+      dayStartsMs: [],
+    },
+  ],
   'bootstrap.status': [servers, {}],
   'bootstrap.take': [servers, clusterIdentity],
   'catalog.indexes': [validTokens, { query: { of: 'nodes' }, after: 0 }],
@@ -102,7 +112,6 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'enrollment.renew': [ownNode, { node }],
   'events.history': [ownNode, { node, check: '', sinceMs: 0 }],
   'events.read': [managers, { after: 0, logId: '', filter, cursor: 'mail' }],
-  'events.serviceHistory': [managers, { name: 'shop', sinceMs: 0 }],
   'events.search': [
     [...readers, 'agent', 'otherAgent', 'posingAgent'],
     { filter, text: '', after: 0, before: null, limit: 1 },

@@ -128,7 +128,7 @@ test('the names of the current certificate are accepted with and without TLS, a 
 });
 
 test('the status page accepts any host, on its own port and on the others', async () => {
-  const config = { statusPage: { title: 'Status', groups: [], incidents: [] } };
+  const config = { statusPage: { title: 'Status', timezone: 'UTC', groups: [], incidents: [] } };
   for (const statusPage of [true, false]) {
     const { port } = (await startApi({ config }, undefined, { statusPage })).http.address;
     const get = (target: string) => send(port, 'other.example', { target });

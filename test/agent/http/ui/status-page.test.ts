@@ -2,12 +2,9 @@ import { once } from 'node:events';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { allRoutes } from '../../../../agent/http/routes.ts';
-import { currentStatus } from '../../../../agent/http/ui/status-page.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
-import { serviceCounts } from '../../../../server/problems/service-counts.ts';
 import { until } from '../../../e2e/agents.ts';
 import { freePort } from '../../../ports.ts';
-import { ProblemsHarness } from '../../../server/problems/harness.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 
 const secret = '11111111-2222-3333-4444-555555555555';
@@ -39,13 +36,13 @@ test('without a token, the status page has the published names and statuses and 
   const shop = {
     Name: 'Shop',
     Status: 'critical',
-    Until: time,
+    ...{ StatusSince: time, Since: time, Until: time, Uptime: 0, Estimated: false, Days: expect.any(Array) },
     Spans: [{ Status: 'critical', From: time, To: '' }],
   };
   for (const port of [readOnlyPort, statusPort]) {
     const response = await fetch(`http://127.0.0.1:${port}/v1/status/page?service=payroll`);
     expect(await response.json()).toEqual({
-      ...{ Title: 'Status', Time: time, Stale: false, Incidents: [] },
+      ...{ Title: 'Status', Time: time, Timezone: expect.any(String), Stale: false, Incidents: [] },
       Groups: [{ Name: 'Web', Services: [shop] }],
     });
   }
@@ -82,19 +79,9 @@ test.each([
   await expect(publish(`status_page: {incidents: [{title: Outage, ${times}}]}`)).rejects.toThrow(message);
 });
 
-test('instances on hosts that were shut down count as down until the hosts are retired', () => {
-  const cluster = new ProblemsHarness();
-  const status = () =>
-    currentStatus(
-      'shop',
-      { problems: [], nodes: { alive: 0, expected: 0 }, services: serviceCounts(cluster.fsm.state) },
-      'passing',
-    );
-  for (const node of ['a', 'b']) cluster.register(node, 'shop', 'passing');
-  cluster.shutDown('a');
-  expect(status()).toBe('degraded');
-  cluster.apply({ kind: 'node.retire', v: 1, node: 'a', isLeaving: false });
-  expect(status()).toBe('passing');
-  cluster.shutDown('b');
-  expect(status()).toBe('critical');
+test.each([
+  ['groups: [{name: Web, services: [{service: a, node: b}]}]', /agent\.yaml:4.*needs either service or node/],
+  ['timezone: Berlin', /timezone.*must be a time zone/],
+])('a status page with %s is rejected', async (keys, message) => {
+  await expect(publish(`status_page: {${keys}}`)).rejects.toThrow(message);
 });

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { encode } from '../../../../proto/codec.ts';
 import { commandLevels } from '../../../../proto/version.ts';
+import type { StateRecord } from '../../../../server/fsm/core-state.ts';
 import { isRestored, recordsIn } from '../../../../server/fsm/restore-snapshot.ts';
 import {
   encodeState,
@@ -75,6 +76,8 @@ function filled(): FsmHarness {
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
+  // It would take 10,000 removed nodes.
+  harness.fsm.state.tracks.node.forgottenMs = 1;
   harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });
   harness.commit({ kind: 'restore.piece', v: 1, id: 'next', number: 1, records: bytesOf(emptyState('log')) });
   return harness;
@@ -132,9 +135,11 @@ test('a restore brings back the rows of every table that is restored, and raises
   const harness = new FsmHarness();
   restore(harness, state);
   const changedByRestore = new Set(['index', 'createIndex', 'modifyIndex', 'journalId', 'revision']);
+  // These are merged by time: see `test/server/availability/record.test.ts`.
+  const isCopied = ([kind]: StateRecord) => recordKinds.get(kind)!.table.name !== 'availability';
   const rowsOf = (of: State) =>
     JSON.stringify(
-      viewState(of).records.slice(1).filter(isRestored),
+      viewState(of).records.slice(1).filter(isRestored).filter(isCopied),
       (key, value) => (changedByRestore.has(key) ? undefined : value),
       1,
     );
@@ -150,6 +155,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'earlierProblem',
     'retiringNode',
     'targetAgents',
+    'forgottenTracks',
     'restoring',
     'staged',
   ]);

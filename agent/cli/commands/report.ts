@@ -1,0 +1,98 @@
+/** `rollcall report`: uptime, incidents and time to recovery of services and nodes in a period. */
+import { Command, Option } from 'commander';
+import type { Figures, Report } from '../../../proto/schema/report.ts';
+import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import { figureColumns, formatSeconds, notesOf, periodText, reportCsv } from '../../ui/text/report.ts';
+import { type AgentOptions, apiOf, printJson, withConnection } from '../common-options.ts';
+import { HttpError } from '../http-api.ts';
+import { warnIfHidden } from '../names.ts';
+import { formatTable } from '../output/table.ts';
+import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
+
+interface Options extends AgentOptions {
+  readonly month?: string;
+  readonly since?: string;
+  readonly until?: string;
+  readonly timezone?: string;
+  readonly kind?: string;
+  readonly daily?: true;
+  readonly format: 'table' | 'csv' | 'json';
+}
+
+export function command(io: Io): Command {
+  return withConnection(new Command())
+    .argument('[names...]', 'only these services and nodes, with a list of their incidents')
+    .addOption(
+      new Option('--month <month>', 'a month such as 2026-11, or last').conflicts(['since', 'until']),
+    )
+    .option('--since <time>', 'start: a duration such as 30d, a day or a time (default: 30d)')
+    .option('--until <time>', 'end, in the same form; a day means its start (default: now)')
+    .option('--timezone <name>', 'of days and months, such as Europe/Berlin (default: that of this host)')
+    .addOption(new Option('--kind <kind>', 'only services or only nodes').choices(['service', 'node']))
+    .option('--daily', 'a row for each day')
+    .addOption(
+      new Option('--format <form>', 'output format').choices(['table', 'csv', 'json']).default('table'),
+    )
+    .action((names: string[], options: Options) => show(names, options, io));
+}
+
+async function show(names: readonly string[], options: Options, io: Io): Promise<void> {
+  const { month, since, until, timezone = localTimezone(), kind, daily = false, format } = options;
+  const api = apiOf(options, io);
+  const query = { month, since, until, timezone, kind, name: names, daily: `${daily}` };
+  const report = (await api
+    .json('/v1/report', { ...query, incidents: `${names.length > 0}` })
+    .catch((error) => {
+      throw error instanceof HttpError && error.status === 400 ? new Exit(exitUsage, error.message) : error;
+    })) as Report;
+  const missing = names.filter((name) => !report.Rows.some(({ Name }) => Name === name));
+  if (missing.length > 0 || report.Rows.length === 0) await warnIfHidden(api, io);
+  const notes = notesOf(report).map((note) => `${note}\n`);
+  if (format === 'table')
+    await io.print([`${periodText(report)}\n`, ...notes, tables(report, daily, io)].join(''));
+  else if (format === 'json') await printJson(io, report);
+  else {
+    await io.print(reportCsv(report, daily));
+    await io.printError(notes.join(''));
+  }
+  if (missing.length === 0) return;
+  const list = missing.map((name) => `"${stripControlChars(name)}"`).join(', ');
+  throw new Exit(
+    exitFailed,
+    `nothing is recorded in this period for a ${kind ?? 'service or node'} named ${list}`,
+  );
+}
+
+function tables({ Rows, Timezone }: Report, isDaily: boolean, { display }: Io): string {
+  if (Rows.length === 0) return 'Nothing is recorded in this period.\n';
+  const cellsOf = (figures: Figures) => Object.values(figureColumns).map((cell) => cell(figures));
+  const parts = (['service', 'node'] as const).flatMap((kind) => {
+    const rows = Rows.filter(({ Kind }) => Kind === kind).flatMap((row) => {
+      const name = row.Removed ? `${row.Name} (removed)` : row.Name;
+      if (!isDaily) return [[name, ...cellsOf(row)]];
+      return [...row.Days!.map((day) => [name, day.Date, ...cellsOf(day)]), [name, 'total', ...cellsOf(row)]];
+    });
+    const header = [
+      kind === 'node' ? 'Node' : 'Service',
+      ...(isDaily ? ['Day'] : []),
+      ...Object.keys(figureColumns),
+    ];
+    return rows.length === 0
+      ? []
+      : [formatTable(header, rows, { display, optional: ['Longest', 'Degraded'] })];
+  });
+  const calendar = new Calendar(Timezone);
+  const timeText = (time: string) => (time === '' ? '' : calendar.text(Date.parse(time)));
+  const incidents = Rows.flatMap(({ Name, IncidentList = [] }) =>
+    IncidentList.map((each) => [
+      Name,
+      timeText(each.Start),
+      timeText(each.End),
+      formatSeconds(each.DownSeconds),
+      each.Outcome,
+    ]),
+  );
+  if (incidents.length > 0)
+    parts.push(formatTable(['Incident of', 'Start', 'End', 'Down', 'Outcome'], incidents, { display }));
+  return `\n${parts.join('\n')}`;
+}

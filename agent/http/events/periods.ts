@@ -1,0 +1,37 @@
+/** The periods in requests for histories and reports. All functions throw BAD_REQUEST. Times are Unix milliseconds. */
+import { ExpectedError } from '../../../proto/errors.ts';
+import { availabilityDays } from '../../../proto/schema/constants.ts';
+import { Calendar } from '../../../proto/text/period.ts';
+import type { ApiRequest } from '../request.ts';
+
+export function timezoneOf(request: ApiRequest): string {
+  return request.get('timezone') || 'UTC';
+}
+
+export function calendarOf(request: ApiRequest): Calendar {
+  try {
+    return new Calendar(timezoneOf(request));
+  } catch {
+    throw invalid('timezone', 'a name such as Europe/Berlin or UTC');
+  }
+}
+
+/** Null if the parameter is missing or empty. */
+export function timeOf(request: ApiRequest, name: string, calendar: Calendar, nowMs: number): number | null {
+  const text = request.get(name);
+  const timeMs = calendar.parse(text, nowMs);
+  if (timeMs !== null || text === '') return timeMs;
+  throw invalid(
+    name,
+    'a duration such as 24h or 30d, a day such as 2026-11-22, or a time such as 2026-11-22T03:00:00Z',
+  );
+}
+
+/** Without the days that are too old to be recorded. The last day is that of `untilMs`, or the one before if it is midnight. */
+export function recordedDays(calendar: Calendar, sinceMs: number, untilMs: number, nowMs: number): number[] {
+  return calendar.dayStarts(Math.max(sinceMs, calendar.dayStart(nowMs, -availabilityDays)), untilMs);
+}
+
+export function invalid(name: string, expected: string): ExpectedError {
+  return new ExpectedError('BAD_REQUEST', `Invalid ${name}: it must be ${expected}`);
+}

@@ -1,0 +1,115 @@
+/** `/v1/report`: uptime, incidents and time to recovery of all services and nodes in a period. */
+import { ExpectedError } from '../../../proto/errors.ts';
+import type { AvailabilityFigures, ReportRow } from '../../../proto/rpc.ts';
+import type { Figures, Report } from '../../../proto/schema/report.ts';
+import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
+import type { Calendar } from '../../../proto/text/period.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, json } from '../response.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import { calendarOf, invalid, recordedDays, timeOf, timezoneOf } from './periods.ts';
+
+const schemas = () => import('./report-schemas.ts');
+
+export const reportRoutes = defineRoutes(schemas, {
+  'GET /v1/report': { access: { filtered: ['node:read', 'service:read'] }, handler: report },
+});
+
+const sinceDefaultMs = 30 * 86_400_000;
+/** A year of 10,000 nodes that fail every day takes some seconds. */
+const timeoutMs = 25_000;
+
+async function report(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse<Report>> {
+  const nowMs = Math.floor(clock.wallMs());
+  const calendar = calendarOf(request);
+  const [sinceMs, untilMs] = periodOf(request, calendar, nowMs);
+  const kind = request.get('kind');
+  if (kind !== '' && kind !== 'service' && kind !== 'node') throw invalid('kind', 'service or node');
+  const isDaily = flagOf(request, 'daily');
+  const withIncidents = flagOf(request, 'incidents');
+  const dayStartsMs = isDaily
+    ? recordedDays(calendar, sinceMs, Math.min(untilMs ?? nowMs, nowMs), nowMs)
+    : [];
+  const selection = { kind, names: request.all('name'), text: request.get('q') } as const;
+  const page = { offset: request.count('offset', 0) ?? 0, limit: request.count('limit', 0) };
+  const query = { ...selection, ...page, sinceMs, untilMs, dayStartsMs, withIncidents };
+  const found = await rpc.call('availability.report', query, { timeoutMs });
+  const dates = isDaily ? dayStartsMs.map((startMs) => calendar.date(startMs)) : null;
+  const { forgottenUntilMs } = found;
+  return json({
+    Since: isoTime(sinceMs),
+    Until: isoTime(found.untilMs),
+    Timezone: timezoneOf(request),
+    RecordedSince: isoTime(Math.max(0, found.recordedSinceMs)),
+    ForgottenUntil: forgottenUntilMs === null || forgottenUntilMs < sinceMs ? '' : isoTime(forgottenUntilMs),
+    Matching: found.matching,
+    Rows: await runSliced(clock, rowsJson(found.rows, dates, withIncidents)),
+  });
+}
+
+function periodOf(request: ApiRequest, calendar: Calendar, nowMs: number): readonly [number, number | null] {
+  const untilMs = timeOf(request, 'until', calendar, nowMs);
+  const sinceMs = timeOf(request, 'since', calendar, nowMs);
+  const month = request.get('month');
+  if (month !== '' && (sinceMs !== null || untilMs !== null))
+    throw new ExpectedError('BAD_REQUEST', 'Use either month, or since and until');
+  const period =
+    month === ''
+      ? ([sinceMs ?? Math.max(0, (untilMs ?? nowMs) - sinceDefaultMs), untilMs] as const)
+      : calendar.month(month, nowMs);
+  if (period === null) throw invalid('month', 'a month such as 2026-11, or last');
+  if (period[0] > nowMs) throw new ExpectedError('BAD_REQUEST', 'The period begins in the future');
+  if (period[1] !== null && period[1] <= period[0]) throw invalid('until', 'later than since');
+  return period;
+}
+
+/** Present without a value, or with a true one. */
+function flagOf(request: ApiRequest, name: string): boolean {
+  return request.boolean(name, () => `Invalid ${name}: it must be true or false`) ?? request.has(name);
+}
+
+function* rowsJson(
+  rows: readonly ReportRow[],
+  dates: readonly string[] | null,
+  withIncidents: boolean,
+): Work<Report['Rows']> {
+  const result: Report['Rows'] = [];
+  for (const { kind, name, isRemoved, figures, days, incidents } of rows) {
+    const row: Report['Rows'][number] = {
+      Kind: kind,
+      Name: name,
+      Removed: isRemoved,
+      ...figuresJson(figures),
+    };
+    if (dates !== null) row.Days = days.map((day, at) => ({ Date: dates[at]!, ...figuresJson(day) }));
+    if (withIncidents) {
+      row.IncidentList = incidents.map(({ fromMs, untilMs, downMs, end }) => ({
+        Start: isoTime(fromMs),
+        End: untilMs === null ? '' : isoTime(untilMs),
+        DownSeconds: downMs / 1_000,
+        Outcome: end || 'ongoing',
+      }));
+    }
+    result.push(row);
+    yield;
+  }
+  return result;
+}
+
+export function figuresJson(figures: AvailabilityFigures): Figures {
+  const { upMs, downMs, recovered } = figures;
+  return {
+    Uptime: upMs + downMs === 0 ? null : upMs / (upMs + downMs),
+    UpSeconds: upMs / 1_000,
+    DegradedSeconds: figures.degradedMs / 1_000,
+    DownSeconds: downMs / 1_000,
+    MaintenanceSeconds: figures.maintenanceMs / 1_000,
+    UnknownSeconds: figures.unknownMs / 1_000,
+    Incidents: figures.incidents,
+    MeanRecoverySeconds: recovered === 0 ? null : Math.round(figures.recoveryMs / recovered) / 1_000,
+    LongestRecoverySeconds: recovered === 0 ? null : figures.longestMs / 1_000,
+    Ongoing: figures.isOngoing,
+    Estimated: figures.isEstimated,
+  };
+}

@@ -1,0 +1,104 @@
+/** Uptime, incidents and time to recovery of all services and nodes, as in `rollcall report`. */
+import { useState } from 'preact/hooks';
+import type { Report as ApiReport } from '../../../proto/schema/report.ts';
+import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import { type Params, request, withParams } from '../data/api.ts';
+import { usePolled } from '../data/polled.ts';
+import { usePager } from '../parts/pager.tsx';
+import { Choice } from '../parts/search.tsx';
+import { type Columns, Table } from '../parts/table.tsx';
+import { nodeHref, query, serviceHref, setQuery } from '../route.ts';
+import { figureColumns, notesOf, periodText, reportCsv } from '../text/report.ts';
+
+const everyMs = 60_000;
+const rowsPerPage = 100;
+/** The record has 400 days. */
+const monthsOffered = 14;
+
+const columns: Columns<ApiReport['Rows'][number]> = {
+  Kind: ({ Kind }) => Kind,
+  Name: ({ Kind, Name, Removed }) => (
+    <>
+      <a href={Kind === 'node' ? nodeHref(Name) : serviceHref(Name)}>{Name}</a>
+      {Removed && <span class="quiet"> (removed)</span>}
+    </>
+  ),
+  ...figureColumns,
+};
+
+export function Report() {
+  const names = ['month', 'since', 'until', 'kind', 'q'];
+  const params = {
+    ...Object.fromEntries(names.map((name) => [name, query(name)])),
+    timezone: query('timezone') || localTimezone(),
+  };
+  const pager = usePager(rowsPerPage, JSON.stringify(params));
+  const [report] = usePolled<ApiReport>(withParams('/v1/report', { ...params, ...pager.page }), everyMs);
+  const zones = [...new Set(['UTC', ...Intl.supportedValuesOf('timeZone')])];
+  return (
+    <>
+      <h1 tabIndex={-1}>Report</h1>
+      <search class="search">
+        <input
+          type="search"
+          aria-label="Search services and nodes"
+          placeholder="Search services and nodes"
+          value={query('q')}
+          onInput={(event) => setQuery('q', event.currentTarget.value)}
+        />
+        <Choice name="month" label="Month" none="Last 30 days" options={months()} />
+        <Choice name="timezone" label="Time zone" none="Local time" options={zones} />
+        <Choice name="kind" label="Kind" none="Services and nodes" options={['service', 'node']} />
+      </search>
+      {report === undefined && <p class="quiet">Loading the report …</p>}
+      {typeof report === 'string' && <p role="alert">The report cannot be loaded: {report}</p>}
+      {typeof report === 'object' && (
+        <>
+          <p>{[`${periodText(report)}.`, ...notesOf(report)].join(' ')}</p>
+          {report.Rows.length === 0 ? (
+            <p class="quiet">Nothing is recorded in this period.</p>
+          ) : (
+            <Table rows={report.Rows} keyOf={({ Kind, Name }) => `${Kind} ${Name}`} columns={columns} />
+          )}
+          {pager.buttons(report.Matching)}
+          <p class="quiet">
+            Uptime leaves out maintenance and unknown time. Recovery is the mean down time of an incident.
+          </p>
+          <Download params={params} />
+        </>
+      )}
+    </>
+  );
+}
+
+/** Newest first. */
+function months(): string[] {
+  const [year = 0, month = 0] = new Calendar(localTimezone()).date(Date.now()).split('-').map(Number);
+  return Array.from({ length: monthsOffered }, (_, back) =>
+    new Date(Date.UTC(year, month - 1 - back)).toISOString().slice(0, 7),
+  );
+}
+
+/** Not a link, because the request needs the token. */
+function Download({ params }: { params: Params }) {
+  const [problem, setProblem] = useState('');
+  const download = async () => {
+    const report = await request<ApiReport>(withParams('/v1/report', params));
+    const href = URL.createObjectURL(new Blob([reportCsv(report)], { type: 'text/csv' }));
+    const name = `uptime-${params.month || report.Until.slice(0, 10)}.csv`;
+    Object.assign(document.createElement('a'), { href, download: name }).click();
+    URL.revokeObjectURL(href);
+    return '';
+  };
+  return (
+    <p>
+      <button
+        type="button"
+        onClick={() => download().then(setProblem, (error: Error) => setProblem(error.message))}
+      >
+        Download as CSV
+      </button>{' '}
+      {problem !== '' && <span role="alert">{problem}</span>}
+    </p>
+  );
+}

@@ -1,0 +1,64 @@
+/** The uptime report in the HTTP API. */
+import { z } from 'zod';
+
+const time = z.string().describe('RFC 3339.');
+const seconds = z.number().nonnegative();
+
+export const figures = z.object({
+  Uptime: z
+    .number()
+    .nullable()
+    .describe('Up time divided by up and down time, from 0 to 1; null if there is neither.'),
+  UpSeconds: seconds,
+  DegradedSeconds: seconds.describe('A part of `UpSeconds`.'),
+  DownSeconds: seconds,
+  MaintenanceSeconds: seconds,
+  UnknownSeconds: seconds,
+  Incidents: z.int().describe('Those with down time in the period.'),
+  MeanRecoverySeconds: seconds
+    .nullable()
+    .describe('Mean down time of the incidents that recovered in the period; null if none did.'),
+  LongestRecoverySeconds: seconds.nullable(),
+  Ongoing: z.boolean().describe('An incident was open at the end of the period.'),
+  Estimated: z
+    .boolean()
+    .describe('The status changed too often to keep every change, and these figures would need them.'),
+});
+export type Figures = z.infer<typeof figures>;
+
+const row = z.object({
+  Kind: z.enum(['service', 'node']),
+  Name: z.string(),
+  Removed: z.boolean().describe('It is not registered now.'),
+  ...figures.shape,
+  Days: z
+    .array(z.object({ Date: z.string(), ...figures.shape }))
+    .optional()
+    .describe('With `daily`.'),
+  IncidentList: z
+    .array(
+      z.object({
+        Start: time,
+        End: z.string().describe("RFC 3339, or '' if it has not ended."),
+        DownSeconds: seconds.describe('Also outside of the period.'),
+        Outcome: z.enum(['recovered', 'removed', 'ongoing']),
+      }),
+    )
+    .optional()
+    .describe('With `incidents`. Oldest first, without those of days that have only totals.'),
+});
+
+export const report = z.object({
+  Since: time,
+  Until: z.string().describe('RFC 3339; not later than now.'),
+  Timezone: z.string(),
+  RecordedSince: z.string().describe('RFC 3339. Earlier time is in none of the figures.'),
+  ForgottenUntil: z
+    .string()
+    .describe(
+      "RFC 3339, or ''. Some rows are missing, because more than 10,000 services or nodes were removed since.",
+    ),
+  Matching: z.int().describe('Number of rows without `offset` and `limit`.'),
+  Rows: z.array(row).describe('Services, then nodes, each with the lowest uptime first.'),
+});
+export type Report = z.infer<typeof report>;

@@ -1,0 +1,79 @@
+/** What the catalog says about a node and its instances now. `docs/uptime.md` has these rules for users. */
+import { isMaintenanceId, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
+import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
+import { affectsDiscovery } from '../../proto/schema/check-labels.ts';
+import { consulStatus } from '../../proto/schema/consul-status.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+
+/** `failed`: the host has failed or was shut down. `down`: a check fails. `absent`: not registered. */
+export const healths = ['up', 'down', 'failed', 'maintenance', 'unknown', 'absent'] as const;
+export type Health = (typeof healths)[number];
+
+/** A node (`id` and `service` are '') or one of its instances. */
+export interface PartHealth {
+  readonly id: string;
+  readonly service: string;
+  readonly health: Health;
+}
+
+/** What the checks of a node or of one instance say. */
+interface Findings {
+  isInMaintenance: boolean;
+  isDown: boolean;
+  isUnknown: boolean;
+  checks: number;
+  pending: number;
+}
+
+const noFindings: Readonly<Findings> = newFindings();
+
+/** The node first, then its instances by id. Not for a node that has left. */
+export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
+  const ofNode = newFindings();
+  const ofTarget = newFindings();
+  const byService = new Map<string, Findings>();
+  for (const check of catalog.unsortedChecksOf(node.name)) {
+    const { id, serviceId } = check;
+    if (serviceId !== '' && !byService.has(serviceId)) byService.set(serviceId, newFindings());
+    const findings = serviceId === '' ? ofNode : byService.get(serviceId)!;
+    if (isReservedCheckId(id)) findings.isInMaintenance ||= isMaintenanceId(id);
+    else {
+      if (affectsDiscovery(check)) add(findings, check, node);
+      if (node.external && serviceId === '') addToTarget(ofTarget, check);
+    }
+  }
+  const healthOf = (...all: Array<Readonly<Findings>>): Health => {
+    const own = all[0]!;
+    if (ofNode.isInMaintenance || own.isInMaintenance) return 'maintenance';
+    if (node.state === 'failed') return 'failed';
+    if (all.some(({ isDown }) => isDown)) return 'down';
+    const hasNoResult = own.checks > 0 && own.pending === own.checks;
+    return hasNoResult || all.some(({ isUnknown }) => isUnknown) ? 'unknown' : 'up';
+  };
+  // Without an agent and without a check, nothing says that a node is up.
+  ofTarget.isUnknown ||= ofTarget.checks === 0;
+  const parts = [{ id: '', service: '', health: healthOf(node.external ? ofTarget : noFindings) }];
+  for (const { id, name } of catalog.servicesOf(node.name))
+    parts.push({ id, service: name, health: healthOf(byService.get(id) ?? noFindings, ofNode) });
+  return parts;
+}
+
+function newFindings(): Findings {
+  return { isInMaintenance: false, isDown: false, isUnknown: false, checks: 0, pending: 0 };
+}
+
+/** As in service discovery, but an instance that only waits for a result is not down. */
+function add(findings: Findings, check: CheckRow, node: NodeRow): void {
+  const { status } = check;
+  findings.checks += 1;
+  if (status === 'pending') findings.pending += 1;
+  if (consulStatus(check, node.settings?.pendingStatus ?? 'critical') !== 'critical') return;
+  if (status === 'pending' || (status === 'stale' && node.external)) findings.isUnknown = true;
+  else findings.isDown = true;
+}
+
+function addToTarget(findings: Findings, { status }: CheckRow): void {
+  findings.checks += 1;
+  if (status === 'critical') findings.isDown = true;
+  else if (status !== 'passing' && status !== 'warning') findings.isUnknown = true;
+}
