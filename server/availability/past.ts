@@ -9,27 +9,34 @@ import { joined, measure, noTotals, type Period, statuses, sum, type Totals } fr
 import { dayMs, keptFromMs, type RecordTime, wallOf } from './time.ts';
 
 /** Beyond the first number, periods are reduced to the second. A day keeps two: its totals, and the period that crosses midnight. */
-export const periodsMax = 1_100;
+const periodsMax = 1_100;
 const reducedMax = 900;
 /** These stay, for the history of the last hours. */
 const newestKept = 90;
 
 const totalKeys = Object.keys(noTotals()) as Array<keyof Totals>;
-const totalRows = z.array(z.array(z.number().nonnegative()).length(totalKeys.length));
+const startBytes = 8;
 const flapping = statuses.indexOf('flapping');
 
 export const packedPast = z
   .object({
-    /** For each period, its start times 8 plus the index of its status. It ends where the next one or the recent part begins. */
-    starts: z.array(z.int()).min(1).readonly(),
+    /** For each period a double: its start times 8, plus the index of its status. It ends where the next one or the recent part begins. */
+    starts: someBytes.refine(({ length }) => length > 0 && length % startBytes === 0),
     /** The encoded totals of the `flapping` periods; null without one. */
     totals: someBytes.nullable(),
   })
   .readonly()
   .refine(({ starts, totals }) => {
-    const { data } = totalRows.safeParse(totals === null ? [] : decode(totals));
-    return data?.length === starts.filter((start) => indexOf(start) === flapping).length;
-  }, 'each flapping period needs its totals')
+    const all = unpacked(starts);
+    const rows = totals === null ? [] : decode(totals);
+    const count = all.filter((start) => indexOf(start) === flapping).length;
+    return (
+      all.every(Number.isSafeInteger) &&
+      Array.isArray(rows) &&
+      rows.length === count &&
+      rows.every(isTotalsRow)
+    );
+  }, 'the periods of a track are damaged')
   .nullable();
 export type Past = z.infer<typeof packedPast>;
 
@@ -38,8 +45,8 @@ export function pastPeriods(past: Past, untilMs: number): Period[] {
   if (past === null) return [];
   const rows = past.totals === null ? [] : (decode(past.totals) as number[][]);
   let row = 0;
-  return past.starts.map((start, at) => {
-    const next = past.starts[at + 1];
+  return unpacked(past.starts).map((start, at, starts) => {
+    const next = starts[at + 1];
     return {
       fromMs: timeOf(start),
       untilMs: next === undefined ? untilMs : timeOf(next),
@@ -51,12 +58,13 @@ export function pastPeriods(past: Past, untilMs: number): Period[] {
 
 /** Appends periods, none of them `flapping`. */
 export function withPeriods(past: Past, periods: readonly Period[], time: RecordTime): Past {
-  const last = past?.starts.at(-1);
+  const known = past?.starts ?? new Uint8Array();
+  const [last] = unpacked(known.subarray(-startBytes));
   const isContinued = last !== undefined && statuses[indexOf(last)] === periods[0]?.status;
-  const added = periods.slice(isContinued ? 1 : 0).map(startOf);
+  const added = periods.slice(isContinued ? 1 : 0);
   if (added.length === 0) return past;
-  const longer = { starts: past?.starts.concat(added) ?? added, totals: past?.totals ?? null };
-  if (longer.starts.length <= periodsMax) return longer;
+  const longer = { starts: packed(added, known), totals: past?.totals ?? null };
+  if (longer.starts.length <= periodsMax * startBytes) return longer;
   return pastOf(pastPeriods(longer, periods.at(-1)!.untilMs), time);
 }
 
@@ -71,7 +79,7 @@ export function pastOf(all: readonly Period[], time: RecordTime): Past {
     status === 'flapping' ? [totalKeys.map((key) => totals[key])] : [],
   );
   // A copy, because the codec returns a part of a larger buffer.
-  return { starts: periods.map(startOf), totals: rows.length === 0 ? null : new Uint8Array(encode(rows)) };
+  return { starts: packed(periods), totals: rows.length === 0 ? null : new Uint8Array(encode(rows)) };
 }
 
 function reduced(periods: ReturnType<typeof measure>, time: RecordTime): typeof periods {
@@ -96,8 +104,29 @@ function reduced(periods: ReturnType<typeof measure>, time: RecordTime): typeof 
   return groups.flatMap((group) => group.periods).slice(-reducedMax);
 }
 
-function startOf({ fromMs, status }: Period): number {
-  return fromMs * 8 + statuses.indexOf(status);
+/** Copies what a snapshot has brought: its bytes are parts of a much larger buffer. */
+export function loadedPast(past: Past): Past {
+  return past && { starts: new Uint8Array(past.starts), totals: past.totals && new Uint8Array(past.totals) };
+}
+
+function packed(periods: readonly Period[], before: Uint8Array = new Uint8Array()): Uint8Array {
+  const bytes = new Uint8Array(before.length + periods.length * startBytes);
+  bytes.set(before);
+  const view = new DataView(bytes.buffer, before.length);
+  for (const [at, { fromMs, status }] of periods.entries())
+    view.setFloat64(at * startBytes, fromMs * 8 + statuses.indexOf(status));
+  return bytes;
+}
+
+function unpacked(bytes: Uint8Array): number[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const starts: number[] = [];
+  for (let at = 0; at + startBytes <= bytes.length; at += startBytes) starts.push(view.getFloat64(at));
+  return starts;
+}
+
+function isTotalsRow(row: unknown): boolean {
+  return Array.isArray(row) && row.length === totalKeys.length && row.every(Number.isSafeInteger);
 }
 
 function timeOf(start: number): number {

@@ -3,8 +3,8 @@
  * of it changes nothing. That of another cluster adds the time before this one began, and the time in between is unknown.
  */
 import type { RestoreContext } from '../fsm/table.ts';
-import { pastOf, pastPeriods } from './past.ts';
-import type { Period } from './periods.ts';
+import { pastOf, pastPeriods, withPeriods } from './past.ts';
+import { joined, type Period } from './periods.ts';
 import { type RecordChange, recordMinimum, recordNode } from './record.ts';
 import { type AvailabilityState, putTrack, subjectKinds, trackOf } from './state.ts';
 import { wallPeriods } from './subject.ts';
@@ -46,22 +46,27 @@ function addEarlier(
     if (from.forgottenMs !== 0)
       tracks.forgottenMs = Math.max(tracks.forgottenMs, recordedOf(from.forgottenMs));
     for (const [name, row] of [...from.removed, ...from.present]) {
-      const earlier = wallPeriods(row, savedTime).map((period) => ({
+      const removedMs = statusNow(row) === 'absent' ? recordedOf(row.recent.at(-1)![0]) : time.nowMs;
+      const own = trackOf(tracks, name) ?? emptyTrack(removedMs);
+      const missed = row.missed && ([recordedOf(row.missed[0]), recordedOf(row.missed[1])] as const);
+      const untilMs = Math.min(endMs, own.recent[0]![0]);
+      // The usual case must not unpack a year of every node in one command.
+      const isPastTaken =
+        savedTime.aheadMs === 0 && shiftMs === 0 && own.past === null && row.recent[0]![0] < untilMs;
+      const earlier = wallPeriods(isPastTaken ? { ...row, past: null } : row, savedTime).map((period) => ({
         ...period,
         fromMs: period.fromMs + shiftMs,
         untilMs: period.untilMs + shiftMs,
       }));
-      const removedMs = statusNow(row) === 'absent' ? recordedOf(row.recent.at(-1)![0]) : time.nowMs;
-      const own = trackOf(tracks, name) ?? emptyTrack(removedMs);
-      const missed = row.missed && ([recordedOf(row.missed[0]), recordedOf(row.missed[1])] as const);
-      const merged = withEarlier(own, earlier, Math.min(endMs, own.recent[0]![0]), time);
-      putTrack(tracks, name, { ...merged, missed: merged.missed ?? missed }, time);
+      const periods = withEarlier(own, earlier, untilMs);
+      const past = isPastTaken ? withPeriods(row.past, periods, time) : pastOf(periods, time);
+      putTrack(tracks, name, { past, recent: own.recent, missed: own.missed ?? missed }, time);
     }
   }
 }
 
-/** Takes the time before `endMs` from `earlier`. */
-function withEarlier(own: Track, earlier: readonly Period[], endMs: number, time: RecordTime): Track {
+/** The past of `own`, with the time before `endMs` from `earlier`. */
+function withEarlier(own: Track, earlier: readonly Period[], endMs: number): Period[] {
   const [recentMs] = own.recent[0]!;
   const taken = earlier
     .filter(({ fromMs }) => fromMs < endMs)
@@ -69,10 +74,10 @@ function withEarlier(own: Track, earlier: readonly Period[], endMs: number, time
   const kept = pastPeriods(own.past, recentMs)
     .filter(({ untilMs }) => untilMs > endMs)
     .map((period) => clipped(period, Math.max(period.fromMs, endMs), period.untilMs));
-  if (taken.length === 0) return own;
+  if (taken.length === 0) return pastPeriods(own.past, recentMs);
   const status = taken.at(-1)!.status === 'absent' ? 'absent' : 'unknown';
   const between = { fromMs: endMs, untilMs: kept[0]?.fromMs ?? recentMs, status } as const;
-  return { ...own, past: pastOf([...taken, between, ...kept], time) };
+  return joined([...taken, between, ...kept]);
 }
 
 /** Of a part of a `flapping` period, nothing is known. */

@@ -92,7 +92,7 @@ async function serviceHistory(api: Api, name: string, { since }: Options): Promi
   const path = `/v1/events/history/service/${encodeURIComponent(name)}` as const;
   const found = await api.json(path, { since, timezone: localTimezone() }).catch((error) => {
     // The name may be that of a check, and need not be readable as a service.
-    if (error instanceof HttpError && error.status === 403) return null;
+    if (error instanceof HttpError && [403, 404].includes(error.status)) return null;
     throw error;
   });
   if (found === null || found.Spans.length === 0) return [];

@@ -1,6 +1,7 @@
 /** The recorded availability of services and nodes. Its rules are in `server/availability/`. No query waits for it, so its index stays. */
 import { z } from 'zod';
 import { subjectKind } from '../../../proto/schema/rpc/availability.ts';
+import { loadedPast } from '../../availability/past.ts';
 import { type RecordChange, recordChanges, recordLeaderless } from '../../availability/record.ts';
 import { restoreAvailability } from '../../availability/restore.ts';
 import { countedNode, emptyAvailability, subjectKinds } from '../../availability/state.ts';
@@ -32,8 +33,7 @@ export const availabilityTable = defineTable({
         }
       },
       load({ tracks }, [kind, name, row]) {
-        // The bytes are a part of a much larger piece of the snapshot.
-        const past = row.past?.totals ? { ...row.past, totals: new Uint8Array(row.past.totals) } : row.past;
+        const past = loadedPast(row.past);
         tracks[kind][statusNow(row) === 'absent' ? 'removed' : 'present'].set(name, { ...row, past });
       },
     },

@@ -3,8 +3,8 @@
  * an hour, and counts.
  */
 import { expect, test } from 'vitest';
+import { encode } from '../../../proto/codec.ts';
 import type { JournalDraft } from '../../../proto/schema/journal.ts';
-import { periodsMax } from '../../../server/availability/past.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
 import { AvailabilityHarness } from './harness.ts';
@@ -159,9 +159,7 @@ test.each(Array.from({ length: seeds }, (_, n) => n + 1))(
 
 test('a service that flaps for 430 days has exact UTC days for 400, and other days are exact or marked as estimated', () => {
   const { cluster, slots } = run(new SeededRandom('flapping'), 430, 0.12);
-  expect(cluster.fsm.state.tracks.service.present.get('shop')!.past!.starts.length).toBeLessThanOrEqual(
-    periodsMax,
-  );
+  expect(encode(cluster.fsm.state.tracks.service.present.get('shop')).length).toBeLessThan(25_000);
   let estimated = 0;
   for (let day = 30; day < 428; day += 29) {
     for (const length of [1, Math.min(31, 429 - day)]) {

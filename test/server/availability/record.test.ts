@@ -198,6 +198,7 @@ test('restoring an older snapshot of the same cluster keeps what has happened si
 test('a new cluster gets the past from snapshots in any order, and keeps its own time', () => {
   const old = shop();
   old.fsm.state.events.logId = 'old log';
+  for (let n = 0; n < 20; n++) outage(old, 100);
   old.target('gone', 'critical');
   outage(old, 15);
   old.apply({ kind: 'catalog.deregister', v: 1, node: 'gone', serviceId: '', checkId: '' });

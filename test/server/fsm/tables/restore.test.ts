@@ -65,7 +65,9 @@ test('a restore takes effect with its last step, and steps can be repeated', () 
   for (const again of [finish('r', pieces.length), begin('r'), piece('r', 1, pieces[0]!)]) {
     expect(harness.commit(again).error).toBeNull();
   }
-  expect(viewState(harness.fsm.state).records.slice(1)).toEqual(after.records.slice(1));
+  const untimed = ({ records }: typeof after) =>
+    records.filter(([kind]) => kind !== 'head' && kind !== 'recordTime');
+  expect(untimed(viewState(harness.fsm.state))).toEqual(untimed(after));
 });
 
 test('missing pieces, replaced restores and an early finish are rejected', () => {
