@@ -34,7 +34,7 @@ const row = z.object({
   Days: z
     .array(z.object({ Date: z.string(), ...figures.shape }))
     .optional()
-    .describe('With `daily`.'),
+    .describe('With `daily`: the days on which it was registered.'),
   IncidentList: z
     .array(
       z.object({

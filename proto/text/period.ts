@@ -38,7 +38,12 @@ export class Calendar {
   /** `sinceMs`, and the start of each later day before `untilMs`. */
   dayStarts(sinceMs: number, untilMs: number): number[] {
     const starts: number[] = [];
-    for (let atMs = sinceMs; atMs < untilMs; atMs = this.dayStart(atMs, 1)) starts.push(atMs);
+    for (let atMs = sinceMs; atMs < untilMs; ) {
+      starts.push(atMs);
+      // Most days have 24 hours, which is five times faster to confirm.
+      const isUsual = atMs !== sinceMs && this.#local(atMs + dayMs) % dayMs === 0;
+      atMs = isUsual ? atMs + dayMs : this.dayStart(atMs, 1);
+    }
     return starts;
   }
 

@@ -30,6 +30,7 @@ export type Track = z.infer<typeof track>;
 /** Old counts move to the past when there are this many, and newer ones only beyond `recentMax`. */
 const oldMax = 16;
 const recentMax = 128;
+const removedAtOnce = 32;
 /** How long changes are expected after they happened, or after a leader was elected. */
 const lateMs = 10 * 60_000;
 
@@ -139,20 +140,20 @@ function countToMove(recent: Counts[], { nowMs, gaps }: RecordTime): number {
     const count = recent.findLastIndex((row, at) => at > 0 && row[0] < oldMs && !isSplit(row, at));
     if (count > 0) return count;
   }
-  while (recent.length > recentMax) if (!removeShortest(recent)) return recentMax / 2;
-  return 0;
+  if (recent.length <= recentMax) return 0;
+  removeShortest(recent);
+  return recent.length <= recentMax ? 0 : recentMax / 2;
 }
 
-/** Returns false if each of the counts has changed the status. */
-function removeShortest(recent: Counts[]): boolean {
-  let found = -1;
-  let shortestMs = Number.POSITIVE_INFINITY;
-  for (let at = 1; at < recent.length - 1; at++) {
-    const lengthMs = recent[at + 1]![0] - recent[at]![0];
-    if (lengthMs >= shortestMs || statusOf(recent[at]!) !== statusOf(recent[at - 1]!)) continue;
-    found = at;
-    shortestMs = lengthMs;
-  }
-  if (found !== -1) recent.splice(found, 1);
-  return found !== -1;
+/** Removes up to `removedAtOnce` counts that did not change the status. Never two neighbors, so that no change moves far. */
+function removeShortest(recent: Counts[]): void {
+  const statuses = recent.map(statusOf);
+  const candidates: Array<{ readonly at: number; readonly lengthMs: number }> = [];
+  for (let at = 1; at < recent.length - 1; at++)
+    if (statuses[at] === statuses[at - 1])
+      candidates.push({ at, lengthMs: recent[at + 1]![0] - recent[at]![0] });
+  const removed = new Set<number>();
+  for (const { at } of candidates.sort((a, b) => a.lengthMs - b.lengthMs).slice(0, removedAtOnce))
+    if (!removed.has(at - 1) && !removed.has(at + 1)) removed.add(at);
+  for (const at of [...removed].sort((a, b) => b - a)) recent.splice(at, 1);
 }

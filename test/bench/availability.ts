@@ -17,6 +17,8 @@ const nodes = 10_000;
 const perDay = Number(process.argv[2] ?? 1 / 7);
 
 function memoryBytes(): number {
+  // Buffers are freed by the collection after the one that finds them unused.
+  globalThis.gc?.();
   globalThis.gc?.();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return heapUsed + arrayBuffers;

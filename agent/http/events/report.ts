@@ -82,7 +82,13 @@ function* rowsJson(
       Removed: isRemoved,
       ...figuresJson(figures),
     };
-    if (dates !== null) row.Days = days.map((day, at) => ({ Date: dates[at]!, ...figuresJson(day) }));
+    if (dates !== null) {
+      row.Days = days.flatMap((day, at) =>
+        day.upMs + day.downMs + day.maintenanceMs + day.unknownMs === 0
+          ? []
+          : { Date: dates[at]!, ...figuresJson(day) },
+      );
+    }
     if (withIncidents) {
       row.IncidentList = incidents.map(({ fromMs, untilMs, downMs, end }) => ({
         Start: isoTime(fromMs),

@@ -48,7 +48,7 @@ export function Report() {
         />
         <Choice name="month" label="Month" none="Last 30 days" options={months()} />
         <Choice name="timezone" label="Time zone" none="Local time" options={zones} />
-        <Choice name="kind" label="Kind" none="Services and nodes" options={['service', 'node']} />
+        <Choice name="kind" label="Kind" none="Any kind" options={['service', 'node']} />
       </search>
       {report === undefined && <p class="quiet">Loading the report …</p>}
       {typeof report === 'string' && <p role="alert">The report cannot be loaded: {report}</p>}
