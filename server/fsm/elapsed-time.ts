@@ -3,7 +3,8 @@
  * results of writes. A wall clock would not do, because one server with a wrong clock could delete everything.
  *
  * The leader measures it with its monotonic clock and writes it into each command. Every server continues from the newest value
- * that it has applied, and so does the next leader. Time while no server runs is not counted: data can be kept longer than
+ * that it has applied or saved (`consensus/last-leader.ts`), and so does the next leader.
+ * Time while no server runs is not counted: data can be kept longer than
  * configured, but not shorter.
  */
 import type { Clock } from '../../proto/host.ts';

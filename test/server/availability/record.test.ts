@@ -92,6 +92,31 @@ test('a node without an agent follows its checks, and is unknown while they are 
   });
 });
 
+test('an applied target and a cron job are in the report, with their maintenance', () => {
+  const cluster = new AvailabilityHarness();
+  cluster.define({
+    targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }],
+    cron_jobs: [{ name: 'backup', every: '24h' }],
+  });
+  const { revision } = cluster.fsm.state.applied.targets.get('blog')!;
+  const update = { target: 'blog', revision, output: '', evidence: null };
+  cluster.pass(10);
+  cluster.apply({
+    kind: 'targets.status',
+    v: 1,
+    updates: [
+      { ...update, check: 'port', status: 'passing' },
+      { ...update, check: '_agent_disagreement', status: 'critical' },
+    ],
+  });
+  cluster.apply({ kind: 'applied.maintenance', v: 1, node: 'backup', enable: true, reason: '' });
+  cluster.pass(20);
+  expect(cluster.report().rows).toMatchObject([
+    { name: 'backup', figures: { unknownMs: 10_000, maintenanceMs: 20_000 } },
+    { name: 'blog', figures: { unknownMs: 10_000, upMs: 20_000, downMs: 0 } },
+  ]);
+});
+
 test('an outage across the end of a period counts in both, and its recovery in the second', () => {
   const cluster = shop();
   outage(cluster, 100);

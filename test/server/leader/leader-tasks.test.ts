@@ -4,7 +4,8 @@ import type { SoftState } from '../../../server/raft/ready.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
 test('a new leader accepts no journal before it has compared the nodes (system seed 8037)', () => {
-  const consensus = { raftNode: { readBarrier: () => new Promise(() => {}) } };
+  const lastLeader = { moment: { wallMs: 0 } };
+  const consensus = { raftNode: { readBarrier: () => new Promise(() => {}) }, lastLeader };
   const tasks = new LeaderTasks(
     { clock: new VirtualClock(), consensus } as unknown as LeaderTasksOptions,
     {},
