@@ -4,8 +4,7 @@
  *
  * The leader measures it with its monotonic clock and writes it into each command. Every server continues from the newest value
  * that it has applied or saved (`consensus/last-leader.ts`), and so does the next leader.
- * Time while no server runs is not counted: data can be kept longer than
- * configured, but not shorter.
+ * Time while no server runs is not counted: data can be kept longer than configured, but not shorter.
  */
 import type { Clock } from '../../proto/host.ts';
 
