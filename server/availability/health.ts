@@ -2,6 +2,7 @@
 import { isMaintenanceId, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../proto/schema/check-labels.ts';
+import { nodeMaintenance } from '../../proto/schema/constants.ts';
 import { consulStatus } from '../../proto/schema/consul-status.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 
@@ -29,11 +30,15 @@ const noFindings: Readonly<Findings> = newFindings();
 
 /** The node first, then its instances by id. Not for a node that has left. */
 export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
+  const services = catalog.servicesOf(node.name);
   const ofNode = newFindings();
+  ofNode.isInMaintenance = catalog.check(node.name, nodeMaintenance) !== undefined;
   const ofTarget = newFindings();
   const byService = new Map<string, Findings>();
-  for (const check of catalog.unsortedChecksOf(node.name)) {
-    const { id, serviceId } = check;
+  // This runs for every change, and a host can have thousands of checks. They matter only for its services.
+  for (const check of node.external || services.length > 0 ? catalog.unsortedChecksOf(node.name) : []) {
+    const { id, serviceId, status } = check;
+    if (status === 'passing' && serviceId === '' && !node.external) continue;
     if (serviceId !== '' && !byService.has(serviceId)) byService.set(serviceId, newFindings());
     const findings = serviceId === '' ? ofNode : byService.get(serviceId)!;
     if (isReservedCheckId(id)) findings.isInMaintenance ||= isMaintenanceId(id);
@@ -53,7 +58,7 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
   // Without an agent and without a check, nothing says that a node is up.
   ofTarget.isUnknown ||= ofTarget.checks === 0;
   const parts = [{ id: '', service: '', health: healthOf(node.external ? ofTarget : noFindings) }];
-  for (const { id, name } of catalog.servicesOf(node.name))
+  for (const { id, name } of services)
     parts.push({ id, service: name, health: healthOf(byService.get(id) ?? noFindings, ofNode) });
   return parts;
 }
