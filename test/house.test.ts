@@ -28,7 +28,10 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^checks\//, /^(checks|proto)\//],
   [/^agent\/gossip\//, /^(agent\/gossip|proto)\//],
   [/^server\/raft\//, /^(server\/raft|proto)\//],
-  [/^server\/(fsm|catalog|problems|availability)\//, /^(server\/(fsm|catalog|problems|availability)|proto)\//],
+  [
+    /^server\/(fsm|catalog|problems|availability)\//,
+    /^(server\/(fsm|catalog|problems|availability)|proto)\//,
+  ],
   [/^server\//, /^(server|proto)\//],
   [/^agent\/(config|sync)\//, /^(agent\/(?!cli\/|local\/)|checks\/|proto\/)/],
   [/^agent\/cli\//, /./],
