@@ -162,8 +162,12 @@ export class TargetStatuses {
     const reported = this.#agents(row).map((node) =>
       this.#reports.resultOf(node, row.name, check, row.revision),
     );
-    while (reported.length < (this.#lost.get(row.name)?.agents ?? 0)) reported.push(undefined);
-    return majorityOf(current, reported);
+    const majority = majorityOf(current, reported);
+    const lost = (this.#lost.get(row.name)?.agents ?? 0) - reported.length;
+    if (lost <= 0 || majority.status === current) return majority;
+    // A tie among the remaining agents still counts from its start.
+    const { status } = majorityOf(current, [...reported, ...Array<undefined>(lost)]);
+    return { ...majority, status, isWaiting: majority.isWaiting || status === current };
   }
 
   #views(row: AppliedRow, check: string): AgentView[] {
