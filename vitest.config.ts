@@ -54,13 +54,20 @@ const longSuites = [
   'sim/gossip/lifeguard',
   'sim/servers/raft-seeds-2',
   'sim/servers/raft-small-batches',
+  'sim/servers/subscribers',
   'sim/system/absences',
   'sim/system/availability',
   'sim/system/blocked-port',
+  'sim/system/liveness',
   'sim/system/targets',
   'torture/torture',
 ].map((name) => `test/${name}.test.ts`);
-const leftOut = isLongRun ? [] : [...longRounds, ...longSuites];
+/** CI runs the suites with two versions of Node.js, but these slow ones only once: they test a browser, a peer or a run in virtual time. */
+const firstRunOnly = ['e2e/web-page', 'interop/nomad', 'mutants/mutants', 'sim/**/*'].map(
+  (name) => `test/${name}.test.ts`,
+);
+const leftOutOfLongRun = process.env.ROLLCALL_SECOND_RUN ? firstRunOnly : [];
+const leftOut = isLongRun ? leftOutOfLongRun : [...longRounds, ...longSuites];
 
 export default defineConfig({
   test: {
