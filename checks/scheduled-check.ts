@@ -134,14 +134,17 @@ export class ScheduledCheck {
   }
 
   #onResult(report: RunReport): CheckState {
-    const { status, output } = report.result;
+    const { status, output, isInconclusive } = report.result;
     this.#lastRun = report;
-    this.#apply(
-      this.definition,
-      status,
-      truncateOutput(output, this.#outputBytesMax() + sentenceBytesMax),
-      'check',
-    );
+    // A check that stayed pending would keep its services out of discovery for an interval.
+    if (!isInconclusive || ['pending', 'passing'].includes(this.#state.status)) {
+      this.#apply(
+        this.definition,
+        status,
+        truncateOutput(output, this.#outputBytesMax() + sentenceBytesMax),
+        'check',
+      );
+    }
     this.#host.onRun(report);
     return this.#state;
   }

@@ -60,7 +60,7 @@ export class TargetChecks {
     };
     const onRun = (report: RunReport) => {
       ports.onRun(report);
-      this.#update(report.definition.id);
+      if (!report.result.isInconclusive) this.#update(report.definition.id);
     };
     this.runner = new CheckRunner({ node, clock, checkTypes, onChange, onRun });
   }

@@ -11,6 +11,8 @@ export interface CheckResult {
   readonly status: ResultStatus;
   /** The output of the checked program is limited to `outputBytesMax`; the check type may add a sentence. */
   readonly output: string;
+  /** The run found nothing wrong, but could not tell yet, such as the first reading of a rate. It ends no failure. */
+  readonly isInconclusive?: boolean;
   readonly metrics?: readonly Metric[];
   /** More facts about the run, such as exit code, signal and times. */
   readonly details?: Readonly<Record<string, string | number | boolean | null>>;

@@ -81,7 +81,8 @@ function resultOf(spec: Spec, reading: Reading, atMs: number, last: Sample | und
   if (!isRate) return compare(spec, value.number, '', is);
   const rate = last === undefined ? null : rateOf(last, reading, atMs);
   if (rate !== null) return compare(spec, rate, '/s', `${subject} rises by ${rounded(rate)} per second`);
-  if (last === undefined) return passing(`${is}; the rate is known after the next run`);
+  if (last === undefined)
+    return passing(`${is}; the rate is known after the next run`, { isInconclusive: true });
   return {
     status: last.status,
     output: `${is}; the counter began again, so the status stays until the next run`,

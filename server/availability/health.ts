@@ -80,5 +80,6 @@ function add(findings: Findings, check: CheckRow, node: NodeRow): void {
 function addToTarget(findings: Findings, { status }: CheckRow): void {
   findings.checks += 1;
   if (status === 'critical') findings.isDown = true;
-  else if (status !== 'passing' && status !== 'warning') findings.isUnknown = true;
+  // As long as one check has a result, that counts. Otherwise a check that rarely runs would hide the up time, but not the down time.
+  else if (status !== 'passing' && status !== 'warning') findings.pending += 1;
 }

@@ -34,6 +34,7 @@ export class FakeCheckTypes implements CheckTypes {
   status: ResultStatus = 'passing';
   output = 'fine';
   metrics: readonly Metric[] = [];
+  isInconclusive = false;
   tookMs = 20;
   /** Runs of checks with these ids never end, not even when they are aborted. */
   readonly hanging = new Set<string>();
@@ -60,7 +61,12 @@ export class FakeCheckTypes implements CheckTypes {
       const end = () => {
         timer.cancel();
         this.runningNow--;
-        resolve({ status: this.status, output: this.output, metrics: this.metrics });
+        resolve({
+          status: this.status,
+          output: this.output,
+          metrics: this.metrics,
+          ...(this.isInconclusive && { isInconclusive: true }),
+        });
       };
       const timer = this.clock.after(this.tookMs, end);
       context.signal.addEventListener('abort', () => {

@@ -37,6 +37,20 @@ test('a failure is reported with its output and time, a new output without a cha
   expect(runner.view('web')).toMatchObject({ output: 'refused again', changedWallMs: view.changedWallMs });
 });
 
+test('an inconclusive result makes a new check passing, but ends no failure', async () => {
+  const { clock, checkTypes, runner, changeTexts } = host();
+  runner.put(every10s());
+  for (const [status, isInconclusive] of [
+    ['passing', true],
+    ['critical', false],
+    ['passing', true],
+  ] as const) {
+    Object.assign(checkTypes, { status, isInconclusive });
+    await clock.settleFor(15_000);
+  }
+  expect(changeTexts()).toEqual(['web: pending → passing (check)', 'web: passing → critical (check)']);
+});
+
 test('a run that takes longer than its interval does not overlap with the next one', async () => {
   const { clock, checkTypes, runner } = host();
   checkTypes.tookMs = 25_000;

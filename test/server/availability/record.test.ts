@@ -117,6 +117,24 @@ test('an applied target and a cron job are in the report, with their maintenance
   ]);
 });
 
+test('a check of a target that has not run yet does not hide the up time of its other check', () => {
+  const cluster = new AvailabilityHarness();
+  const checks = [
+    { id: 'port', tcp: 'blog:80', interval: '5s' },
+    { id: 'nightly', tcp: 'blog:81', cron: '0 23 * * *' },
+  ];
+  const { index: revision } = cluster.define({ targets: [{ name: 'blog', checks }] });
+  for (const status of ['passing', 'critical', 'passing']) {
+    cluster.apply({
+      kind: 'targets.status',
+      v: 1,
+      updates: [{ target: 'blog', revision, check: 'port', status, output: '', evidence: null }],
+    });
+    cluster.pass(10);
+  }
+  expect(cluster.read('blog', 'node').figures).toMatchObject({ upMs: 20_000, downMs: 10_000, recovered: 1 });
+});
+
 test('an outage across the end of a period counts in both, and its recovery in the second', () => {
   const cluster = shop();
   outage(cluster, 100);
