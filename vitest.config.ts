@@ -40,6 +40,7 @@ const longRounds = [
 ].map((name) => `test/e2e/${name}.test.ts`);
 /** Other slow files, which also run only in CI. */
 const longSuites = [
+  'agent/cli/commands/enroll',
   'agent/quiet',
   'interop/dns',
   'interop/gossip',

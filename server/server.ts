@@ -324,7 +324,11 @@ export class Server {
         rpc,
         defer,
         onHalt: (error) => this.#halt(error),
-        onApplied: (entry, applied, fsm) => this.#ports.onApplied?.(entry, applied, fsm),
+        onApplied: (entry, applied, fsm) => {
+          // Deferred, because the tasks may propose commands.
+          if (applied.result?.kind === 'restore.finish') defer(() => this.#leaderTasks?.onRestored());
+          this.#ports.onApplied?.(entry, applied, fsm);
+        },
       },
       config.consensus,
     );

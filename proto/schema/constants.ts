@@ -8,6 +8,7 @@ export const checkStatuses = ['pending', 'passing', 'warning', 'critical', 'stal
 
 /** A new event kind needs a line here and a writer in `server/fsm`. */
 export const eventKinds = [
+  'node.enrolled',
   'node.joined',
   'node.failed',
   'node.recovered',

@@ -73,7 +73,7 @@ export function* planApply(
   const removed = prune ? others : [];
   yield* refuseTooMany(all, prune ? [] : others);
   const put = changed.map(({ kind, source, definition }) => ({ kind, source, name: definition.name }));
-  const taken = takenName(state.catalog, { put, remove: removed });
+  const taken = takenName(state, { put, remove: removed });
   if (taken !== null) throw invalid(taken);
   return { after, given: all, changed, removed };
 }

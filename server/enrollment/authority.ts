@@ -26,7 +26,7 @@ export function makeAccessorIds(random: Random): EnrolledNode['accessorIds'] {
 
 /** Throws NO_LEADER in the moment between the first election and the first write, so that the caller tries again. */
 export function requireInitialized(state: Readonly<EnrollmentState>): void {
-  if (!state.isInitialized) throw new ExpectedError('NO_LEADER', 'the first server is still starting');
+  if (state.caFingerprint === '') throw new ExpectedError('NO_LEADER', 'the first server is still starting');
 }
 
 /** Throws a `HandshakeError` if the certificate is that of a removed node or of another one. `state` is null outside of a cluster. */
@@ -37,7 +37,7 @@ export function checkCertificate(
 ): void {
   const revoked = state?.revokedKeys.get(publicKey);
   if (revoked !== undefined) {
-    const text = `${revoked.node} was removed from the cluster, and its certificate is revoked: to add the host again, run \`rollcall join-token create\` on a server and \`rollcall enroll TOKEN\` on the host`;
+    const text = `${revoked} was removed from the cluster, and its certificate is revoked: to add the host again, run \`rollcall join-token create\` on a server and \`rollcall enroll TOKEN\` on the host`;
     throw new HandshakeError('tls', 'NODE_REMOVED', text);
   }
   if (enrolledAs === null || enrolledAs === node) return;

@@ -1,16 +1,25 @@
 /** Answers hosts that enroll; see `proto/enrollment/exchange.ts`. A caller without a valid token causes no write and no signature. */
 import { hashSecret } from '../../proto/acl/secret.ts';
-import { type Answer, type Greeting, readMessage, sendMessage } from '../../proto/enrollment/exchange.ts';
+import {
+  type Answer,
+  type Greeting,
+  type Refusal,
+  readMessage,
+  sendMessage,
+} from '../../proto/enrollment/exchange.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
-import type { Rpc } from '../../proto/rpc.ts';
+import type { ParamsOf, Rpc } from '../../proto/rpc.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { enrollmentRequest } from '../../proto/schema/rpc/enrollment.ts';
 import { formatAddress } from '../../proto/text/address.ts';
+import { refusalOf } from '../fsm/enrollment-rules.ts';
+import type { State } from '../fsm/state.ts';
 import type { GossipView } from '../gossip-view.ts';
 import type { Authority } from './authority.ts';
+import { Refusals } from './refusals.ts';
 
 export interface EnrollmentSessionsPorts {
   readonly authority: Authority;
@@ -19,6 +28,8 @@ export interface EnrollmentSessionsPorts {
   readonly gossip: Pick<GossipView, 'members'>;
   /** Whether the Raft configuration has this node id. Any member can announce that it is a server. */
   isServer(nodeId: string): boolean;
+  /** Of this server; null outside of a cluster. */
+  state(): Readonly<State> | null;
   /** The methods of this server. */
   rpc(): Pick<Rpc, 'call'>;
   /** Gossip keys, the primary key first. */
@@ -34,10 +45,12 @@ const requestTimeoutMs = 5_000;
 export class EnrollmentSessions {
   readonly #ports: EnrollmentSessionsPorts;
   readonly #open = new Set<ByteStream>();
+  readonly #refusals: Refusals;
   #isStopped = false;
 
   constructor(ports: EnrollmentSessionsPorts) {
     this.#ports = ports;
+    this.#refusals = new Refusals(ports.clock, ports.logger);
   }
 
   /** Never rejects. */
@@ -67,11 +80,24 @@ export class EnrollmentSessions {
 
   stop(): void {
     this.#isStopped = true;
+    this.#refusals.endPeriod();
     for (const stream of this.#open) stream.destroy();
   }
 
+  /**
+   * The leader decides, because this server may not have the newest token yet. After too many refusals it is asked only if this
+   * server has no objection, so that valid hosts behind the same address still enroll.
+   */
+  async #decide(params: ParamsOf<'enrollment.enroll'>, address: string): Promise<Refusal | null> {
+    const { state, clock, rpc } = this.#ports;
+    const known = this.#refusals.isOverLimit(address) ? state() : null;
+    const refusal = known && refusalOf(known, params, clock.wallMs());
+    if (refusal?.outcome === 'refused') return refusal;
+    return (await rpc().call('enrollment.enroll', params)).refusal;
+  }
+
   async #answer(message: unknown, stream: ByteStream): Promise<Answer> {
-    const { authority, logger, gossip, rpc, keys, isServer } = this.#ports;
+    const { authority, logger, gossip, keys, isServer } = this.#ports;
     const request = enrollmentRequest.safeParse(message).data;
     const certificate = stream.certificate?.();
     if (request === undefined || certificate?.isP256 !== true) {
@@ -83,8 +109,9 @@ export class EnrollmentSessions {
     const who = `${host.node} (${stream.remote.host})`;
     try {
       const params = { host, joinSecretHash: hashSecret(request.secret), clusterId: request.clusterId };
-      const { refusal } = await rpc().call('enrollment.enroll', params);
-      if (refusal?.outcome === 'refused') logger.warn(`did not enroll ${who}: ${refusal.message}`);
+      const refusal = await this.#decide(params, stream.remote.host);
+      if (refusal?.outcome === 'refused' && !this.#isStopped)
+        this.#refusals.add(stream.remote.host, `${who}: ${refusal.message}`);
       if (refusal !== null) return refusal;
     } catch (error) {
       if (!isExpected(error)) throw error;

@@ -80,21 +80,14 @@ function nameProblem(state: State, { node, publicKey }: EnrollingHost): string |
     if (isSame(row.node) && !row.isReplaceable) return taken(row.node);
     hasRoom ||= row.isReplaceable;
   }
-  for (const name of state.absentNodes.keys())
-    if (isSame(name) && !isRemoved(state, name)) return taken(name);
+  for (const name of state.absentNodes.keys()) if (isSame(name)) return taken(name);
   for (const row of state.catalog.nodes()) {
     if (!isSame(row.name)) continue;
-    if (row.external)
-      return `${row.name} is the name of a node without an agent: choose another one with --node`;
-    if (row.state !== 'left' && !isRemoved(state, row.name)) return taken(row.name);
+    const owner = row.appliedAs === undefined ? 'a node without an agent' : `one of the ${row.appliedAs}`;
+    if (row.external) return `${row.name} is the name of ${owner}: choose another one with --node`;
+    if (row.state !== 'left') return taken(row.name);
   }
   return hasRoom ? null : `the cluster has ${enrolledNodesMax} enrolled nodes, which is the limit`;
-}
-
-/** A removed agent that went on running has the gossip key, and so stays in the catalog or is expected back. */
-function isRemoved({ revokedKeys, catalog }: State, name: string): boolean {
-  const id = catalog.node(name)?.id;
-  return [...revokedKeys.values()].some(({ node, nodeId }) => node === name && (id ?? nodeId) === nodeId);
 }
 
 /** A host must not replace the token of somebody else. */

@@ -4,24 +4,23 @@ import type { EnrolledNode, JoinTokenRow } from '../../proto/schema/rpc/enrollme
 import { type AclState, managementPolicyId, putToken, removeToken } from './acl-state.ts';
 import type { Change } from './change.ts';
 
-export interface RevokedKey {
-  readonly node: string;
-  /** Of the node in the catalog at that time; '' if it had none. */
-  readonly nodeId: string;
-}
-
 export interface EnrollmentState {
-  /** Whether the first server has written what `rollcall init` prepared. */
-  isInitialized: boolean;
+  /** '' until the first server has written what `rollcall init` prepared. */
+  caFingerprint: string;
   /** By id, oldest first. */
   joinTokens: Map<string, JoinTokenRow>;
   /** By node name. */
   enrolledNodes: Map<string, EnrolledNode>;
   /**
-   * Public keys of removed nodes, oldest first. Servers refuse these, instead of accepting only enrolled ones: a server that is
-   * behind must accept a leader that it does not know yet.
+   * Names of removed nodes by public key, oldest first. Servers refuse these keys, instead of accepting only enrolled ones: a server
+   * that is behind must accept a leader that it does not know yet.
    */
-  revokedKeys: Map<string, RevokedKey>;
+  revokedKeys: Map<string, string>;
+  /**
+   * Names of removed nodes, oldest first. Their hosts still have the gossip key, so gossip brings none of them back into the
+   * catalog. A name stays here until an agent with a token for it calls.
+   */
+  revokedNames: Set<string>;
 }
 
 export type EnrollmentChange = Change<EnrollmentState & { acl: AclState }>;
@@ -85,16 +84,15 @@ export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, dat
 
 /** Revokes the key of a node and deletes its tokens. Returns false if the node is not enrolled. */
 export function revokeNode(change: EnrollmentChange, node: string): boolean {
-  const { enrolledNodes, revokedKeys } = change.state;
+  const { enrolledNodes, revokedKeys, revokedNames } = change.state;
   const row = enrolledNodes.get(node);
   if (row === undefined) return false;
   enrolledNodes.delete(node);
   removeTokens(change, row);
-  revokedKeys.set(row.publicKey, { node, nodeId: change.catalog.node(node)?.id ?? '' });
-  for (const oldest of revokedKeys.keys()) {
-    if (revokedKeys.size <= revokedKeysMax) break;
-    revokedKeys.delete(oldest);
-  }
+  revokedKeys.set(row.publicKey, node);
+  revokedNames.add(node);
+  for (const revoked of [revokedKeys, revokedNames])
+    if (revoked.size > revokedKeysMax) revoked.delete(revoked.keys().next().value!);
   change.markChanged('enrollment');
   return true;
 }

@@ -7,7 +7,7 @@ export async function writeInitialEnrollment(leader: LeaderContext, signal: Abor
   const { clock, random, datacenter, state, propose, initialEnrollment } = leader;
   if (initialEnrollment === undefined) return;
   await retryUntilDone({ clock, signal, intervalMs: 1_000, firstMs: 0 }, async () => {
-    if (state().isInitialized) return true;
+    if (state().caFingerprint !== '') return true;
     const accessorIds = makeAccessorIds(random);
     await propose({ kind: 'enrollment.init', v: 1, ...initialEnrollment, accessorIds, datacenter });
     return true;

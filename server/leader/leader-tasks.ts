@@ -151,6 +151,11 @@ export class LeaderTasks {
     return this.#liveness;
   }
 
+  /** The snapshot may have nodes that no longer run. */
+  onRestored(): void {
+    this.#liveness?.compare();
+  }
+
   onSoftState({ leader, role, term }: SoftState): void {
     // A leader that could not even commit its election has not ended the time without one.
     const hasLed = this.#leaderTerm !== null && this.#leaderTerm === this.#leader.state().electedTerm;

@@ -36,6 +36,8 @@ export interface Facts extends WatchFacts {
   readonly leadingMs: number;
   /** It has been failed or left for long enough to be reaped. */
   readonly isExpired: boolean;
+  /** It was removed from a cluster with enrollment, and no agent with a token for its name has called since. */
+  readonly isRevoked: boolean;
   /** This leader has written the evidence of an agent for the current failure. */
   readonly hasEvidence: boolean;
   readonly hasAccessControl: boolean;

@@ -56,9 +56,9 @@ export class Liveness {
       unsubscribe();
       for (const [node, watch] of this.#watches) this.#forget(node, watch);
     });
-    this.#compare();
+    this.compare();
     const intervalMs = limits.compareIntervalMs ?? defaults.compareIntervalMs;
-    void every({ clock, signal, intervalMs }, () => this.#compare());
+    void every({ clock, signal, intervalMs }, () => this.compare());
     void every({ clock, signal, intervalMs: retryMs, firstMs: 0 }, () => this.#queryUnknown());
   }
 
@@ -70,7 +70,9 @@ export class Liveness {
 
   /** An agent with the rights to this name and id has called. Updates its row first, so that the events of checks follow its return. */
   async ensureNode({ node, nodeId }: AgentIdentity): Promise<void> {
-    const row = this.#context.state().catalog.node(node);
+    const { state, propose } = this.#context;
+    if (state().revokedNames.has(node)) await propose({ kind: 'enrollment.admit', v: 1, node });
+    const row = state().catalog.node(node);
     if (row?.id === nodeId && row.state === 'alive') return;
     const watch = this.#watch(node);
     watch.noteCall(nodeId);
@@ -100,7 +102,8 @@ export class Liveness {
     this.#consider(member.name);
   }
 
-  #compare(): void {
+  /** Call it when rows have changed without gossip, as in a restore. */
+  compare(): void {
     const { gossip, state } = this.#context;
     const names = new Set([...gossip.members(), ...state().catalog.nodes()].map(({ name }) => name));
     for (const name of names) this.#consider(name);
@@ -138,7 +141,7 @@ export class Liveness {
 
   #facts(node: string, watch: NodeWatch): Facts {
     const { clock, gossip, state, name, hasAccessControl, datacenter } = this.#context;
-    const { catalog } = state();
+    const { catalog, revokedNames } = state();
     const wallMs = clock.wallMs();
     const row = catalog.node(node);
     const member = gossip.member(node);
@@ -154,6 +157,7 @@ export class Liveness {
       rowAgoMs: rowAgoMs > -1 ? rowAgoMs : Number.POSITIVE_INFINITY,
       leadingMs: clock.nowMs() - this.#sinceMs,
       isExpired: row !== undefined && this.#isExpired(row),
+      isRevoked: revokedNames.has(node),
       hasEvidence: this.#withEvidence.has(node),
       hasAccessControl,
       datacenter,

@@ -150,10 +150,18 @@ const absentRules: ReadonlyArray<Rule<RowFacts>> = [
 
 export function decide(facts: Facts): Decision {
   const { row, member } = facts;
+  if (facts.isRevoked) return decideRevoked(facts);
   if (member !== undefined && mayJoin(facts, member)) return firstOf(newMemberRules, { ...facts, member });
   if (row === undefined || row.external) return none();
   const observations = facts.observations.filter(({ nodeId }) => nodeId === row.id);
   return firstOf(row.state === 'alive' ? aliveRules : absentRules, { ...facts, row, observations });
+}
+
+/** Gossip does not count. The row can be alive after a restore. */
+function decideRevoked({ row, isExpired }: Facts): Decision {
+  if (row === undefined || row.external) return none();
+  if (row.state !== 'left') return write(leaveCommand(row, 'operator'));
+  return isExpired ? write({ kind: 'node.reap', v: 1, node: row.name, life: row.life }) : none();
 }
 
 function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decision {

@@ -92,7 +92,7 @@ test('commands and DNS work without flags, and anonymous requests do not', async
   expect(await client.run('reload')).toBe('0 Reloaded without changes.');
   expect(await client.run('doctor')).toMatch(/^0 passing +servers/);
   expect(await client.run('join-token', 'create')).toContain("lacks permission 'acl:write'");
-  expect(await server.run('join-token', 'list')).toMatch(/client +valid +1 /);
+  expect(await server.run('join-token', 'list')).toMatch(/client +valid +1 .* web-1/);
   const resolver = new Resolver();
   resolver.setServers([`127.0.0.1:${client.ports.dns}`]);
   expect(await resolver.resolve4('s1.node.consul')).toEqual(['127.0.0.1']);
@@ -132,6 +132,7 @@ test('a removed node loses its open connection and its tokens, and comes back on
   expect(await server.run('force-leave', 'web-1', '--revoke')).toContain('are revoked');
   expect((await get('/v1/catalog/nodes', secret)).status).toBe(403);
   expect(await client.run('checks')).toMatch(/^1 /);
+  expect(await (await get('/v1/health/node/web-1', server.read('etc/operator.token'))).json()).toEqual([]);
   await expect.poll(logOf(serverAgent)).toMatch(/closed the RPC connection of web-1 .* was removed/);
   await clientAgent.stop();
   expect(await client.run('enroll', token, '--config', `${client.home}/etc`)).toMatch(/^0 /);
@@ -153,4 +154,10 @@ test('a server that was off beyond the end of its certificate signs a new one', 
   await serverAgent.stop();
   await age(server, 91);
   await expect.poll(logOf(server.start())).toContain('agent s1 started');
+});
+
+test('init on a stopped server says what to do if that server was removed', async () => {
+  expect(await server.run('init', ...server.flags)).toContain('The agent is running');
+  await agents.at(-1)!.stop();
+  expect(await server.run('init', ...server.flags)).toMatch(/If it was removed .*`rollcall enroll TOKEN`/s);
 });

@@ -97,7 +97,8 @@ async function tokenText(
 
 function explainNoServer(error: unknown): never {
   if (!isExpected(error, 'NO_SERVERS')) throw error;
-  const advice = 'start the service on the servers, and open that port for this host';
+  const advice =
+    'start the service there and open that port for this host, or run `rollcall join-token create` on a running server for a token with the addresses of the current servers';
   throw new Exit(
     exitFailed,
     `cannot connect to a server of the join token (${stripControlChars(error.message)}): ${advice}`,

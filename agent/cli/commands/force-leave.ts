@@ -21,7 +21,7 @@ export function command(io: Io): Command {
     .option('--prune', 'remove the member from the member list')
     .option(
       '--revoke',
-      'revoke the certificate and the tokens of an enrolled client agent even if it is alive',
+      'remove an enrolled client agent even if it is alive: its certificate, tokens, services and checks',
     )
     .action(async (node: string, options: Options) => {
       const query = { ...(options.prune && { prune: '' }), ...(options.revoke && { revoke: '' }) };
@@ -51,11 +51,17 @@ export function command(io: Io): Command {
         });
       const status = members?.find(({ Name }) => Name === node)?.Status;
       const isAlive = status === statusAlive || status === statusLeaving;
+      const name = stripControlChars(node);
+      if (isRevoked) {
+        const running = `Its agent stays a gossip member while it has the gossip key: stop or block it, and see "After a theft" in docs/security.md.\n`;
+        return io.print(
+          `The certificate and the tokens of ${name} are revoked, and the catalog has no services or checks of it.\n${isAlive ? running : ''}`,
+        );
+      }
       const gone = options.prune ? 'was removed' : 'has left';
-      const alive = isRevoked
-        ? 'stays a member while it has the gossip key'
+      const alive = options.revoke
+        ? 'is alive in gossip'
         : 'is alive and was not changed: force-leave is for failed members';
-      const revoked = isRevoked ? ' Its certificate and its tokens are revoked.' : '';
-      await io.print(`${stripControlChars(node)} ${isAlive ? alive : gone}.${revoked}\n`);
+      await io.print(`${name} ${isAlive ? alive : gone}.\n`);
     });
 }

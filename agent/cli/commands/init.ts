@@ -10,6 +10,7 @@ import {
 import { hostRandom } from '../../../proto/host-random.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
+import { lockOwner } from '../../host/folder-lock.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { type InitFile, initialServerUses, loadAuthority } from '../enrollment/authority.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
@@ -169,6 +170,15 @@ async function printResult(
       Expires: expires,
     });
   }
+  // Only the other servers know whether this one was removed, and the join tokens have only its address.
+  if ((await files.clusterId()) !== '' && (await lockOwner(files.dataDir)) === null) {
+    const paragraphs = [
+      `${config.nodeName} was set up as the first server, and its agent is not running. ${files.hasChanged ? 'Its files were updated' : 'Nothing was changed'}.\n`,
+      'If it was removed with `rollcall leave` or `force-leave`, its agent cannot start and its tokens do not work. To add it again,\nrun `rollcall join-token create --role server` on a running server, and `rollcall enroll TOKEN` here.\n',
+      `Otherwise it still belongs to the cluster. ${await startAdvice(files, false)}`,
+    ];
+    return io.print(paragraphs.join('\n'));
+  }
   const url = httpUrlOf(config);
   const paragraphs = [
     files.hasChanged
@@ -179,7 +189,7 @@ async function printResult(
       ? [
           `On two or four more servers, run as root (or with --config and --data-dir):\n\n  rollcall enroll ${tokenFor('server')}\n`,
           `On every other host:\n\n  rollcall enroll ${tokenFor('client')}\n`,
-          `Both tokens are secrets. They expire at ${expires}; the first is for ${initialServerUses} hosts, and gives all rights.\n\`rollcall join-token\` shows whether they still work, revokes them, and creates new ones.\n`,
+          `Both tokens are secrets. They expire at ${expires}; the first is for ${initialServerUses} hosts, and gives all rights.\n\`rollcall join-token\` shows whether they still work, revokes them, and creates new ones.\nThese two work only while this server runs.\n`,
         ]
       : ['The first join tokens have expired. For further hosts, run `rollcall join-token create`.\n']),
     tokens,

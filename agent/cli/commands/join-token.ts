@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { joinTokenId, parseJoinToken, type Role, roles } from '../../../proto/enrollment/join-token.ts';
-import type { CreatedJoinToken } from '../../http/enrollment/join-tokens-schemas.ts';
+import type { ApiRevokedHosts, CreatedJoinToken } from '../../http/enrollment/join-tokens-schemas.ts';
 import {
   apiOf,
   durationMs,
@@ -13,7 +13,7 @@ import {
 } from '../common-options.ts';
 import { parseJson, pathSegment } from '../http-api.ts';
 import { printTable } from '../output/table.ts';
-import { type Io, stripControlChars } from '../terminal.ts';
+import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 interface CreateOptions extends SharedOptions {
   readonly role: Role;
@@ -21,6 +21,13 @@ interface CreateOptions extends SharedOptions {
   readonly uses?: number;
   readonly description?: string;
 }
+
+interface RevokeOptions extends SharedOptions {
+  readonly hosts?: boolean;
+}
+
+/** In the table; `--format json` has more. */
+const shownHostsMax = 5;
 
 export function command(io: Io): Command {
   const joinToken = new Command();
@@ -35,23 +42,15 @@ export function command(io: Io): Command {
   );
   joinToken.addCommand(
     withAgent(new Command('list'))
-      .description('List the tokens, without their secrets.')
+      .description('List the tokens and the hosts that are enrolled with them, without secrets.')
       .action((options: SharedOptions) => list(options, io)),
   );
   joinToken.addCommand(
     withAgent(new Command('revoke'))
-      .description('Make a token unusable. Hosts that have enrolled with it stay.')
+      .description('Make a token unusable. Without --hosts, the hosts that have enrolled with it stay.')
       .argument('<id>', 'as in the list, or the token itself')
-      .action(async (given: string, options: SharedOptions) => {
-        const id = given.startsWith('rollcall1-')
-          ? joinTokenId(hashSecret(parseJoinToken(given).secret))
-          : given;
-        await apiOf(options, io).delete(`/v1/join-tokens/${pathSegment(id)}`);
-        if (options.format === 'json') return printJson(io, { ID: id });
-        await io.print(
-          `Revoked join token ${stripControlChars(id)}. Hosts that have enrolled with it stay.\n`,
-        );
-      }),
+      .option('--hosts', 'also remove all hosts that have enrolled with it, as `force-leave --revoke` does')
+      .action((given: string, options: RevokeOptions) => revoke(given, options, io)),
   );
   return joinToken;
 }
@@ -73,7 +72,8 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   const tokens = await apiOf(options, io).json('/v1/join-tokens');
   if (options.format === 'json') return printJson(io, tokens);
   if (tokens.length === 0) return io.print('There are no join tokens.\n');
-  const rows = tokens.map(({ ID, Role, State, Uses, MaxUses, Expires, Description }) => {
+  const rows = tokens.map(({ ID, Role, State, Uses, MaxUses, Expires, Description, Hosts, HostCount }) => {
+    const hosts = Hosts.map(({ Node, InCatalog }) => (InCatalog ? Node : `${Node} (not in the catalog)`));
     return [
       ID,
       Role,
@@ -81,9 +81,30 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
       MaxUses === null ? `${Uses}` : `${Uses} of ${MaxUses}`,
       timeOf(Expires),
       Description,
+      namesText(hosts.slice(0, shownHostsMax), HostCount),
     ];
   });
-  await printTable(io, ['Id', 'Role', 'State', 'Uses', 'Expires', 'Description'], rows);
+  await printTable(io, ['Id', 'Role', 'State', 'Uses', 'Expires', 'Description', 'Hosts'], rows);
+}
+
+async function revoke(given: string, options: RevokeOptions, io: Io): Promise<void> {
+  const id = given.startsWith('rollcall1-') ? joinTokenId(hashSecret(parseJoinToken(given).secret)) : given;
+  const api = apiOf(options, io);
+  const answer = await api.delete(`/v1/join-tokens/${pathSegment(id)}`, options.hosts ? { hosts: '' } : {});
+  const result = parseJson<ApiRevokedHosts>(answer, api.base);
+  const { Revoked, RevokedCount, Servers } = result;
+  const hosts = options.hosts
+    ? `Hosts that have lost their certificates, tokens, services and checks: ${namesText(Revoked, RevokedCount) || 'none'}.`
+    : 'Hosts that have enrolled with it stay; --hosts removes them.';
+  if (options.format === 'json') await printJson(io, { ID: id, ...result });
+  else await io.print(`${stripControlChars(`Revoked join token ${id}. ${hosts}`)}\n`);
+  if (Servers.length === 0) return;
+  const text = `these servers were not revoked: ${Servers.join(', ')}. Stop each and run \`rollcall force-leave NODE\`; if one is not yours, set up a new cluster, because it has the key of the CA`;
+  throw new Exit(exitFailed, stripControlChars(text));
+}
+
+function namesText(names: readonly string[], count: number): string {
+  return names.join(', ') + (count > names.length ? ` and ${count - names.length} more` : '');
 }
 
 /** The API has Go's durations, which have no days. */

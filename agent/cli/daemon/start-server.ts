@@ -54,6 +54,7 @@ export async function startServer(
       logger,
       gossip,
       isServer: (nodeId) => nodeId === server.id || state()?.servers.has(nodeId) === true,
+      state,
       rpc: () => server.localRpc(),
       keys: () => context.keys(),
       onBug: (error, where) => context.onBug(error, where),

@@ -2,7 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { hashSecret } from '../../../proto/acl/secret.ts';
-import type { Role } from '../../../proto/enrollment/join-token.ts';
+import { fingerprintOf, type Role } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
 import { loadSafely } from '../../../proto/open-files.ts';
 import type { EnrollingHost, InitialEnrollment } from '../../../proto/schema/rpc/enrollment.ts';
@@ -35,7 +35,7 @@ export async function loadAuthority(
     if (!cert.checkPrivateKey(parsed)) throw new Error(`it is not the key of ${files.ca}`);
     return [text, parsed] as const;
   });
-  const initial = await read(files.init, (text) => initialOf(JSON.parse(text))).catch(
+  const initial = await read(files.init, (text) => initialOf(JSON.parse(text), ca)).catch(
     (error: ExpectedError) => {
       if ((error.cause as NodeJS.ErrnoException).code === 'ENOENT') return null;
       throw error;
@@ -57,7 +57,7 @@ export async function loadAuthority(
   };
 }
 
-function initialOf({ host, joinSecrets, expiresMs }: InitFile): InitialEnrollment {
+function initialOf({ host, joinSecrets, expiresMs }: InitFile, ca: string): InitialEnrollment {
   const tokenFor = (role: Role, usesMax: number | null) => {
     return {
       secretHash: hashSecret(joinSecrets[role]),
@@ -67,7 +67,11 @@ function initialOf({ host, joinSecrets, expiresMs }: InitFile): InitialEnrollmen
       description: 'rollcall init',
     };
   };
-  return { host, joinTokens: [tokenFor('server', initialServerUses), tokenFor('client', null)] };
+  return {
+    host,
+    caFingerprint: fingerprintOf(ca),
+    joinTokens: [tokenFor('server', initialServerUses), tokenFor('client', null)],
+  };
 }
 
 async function read<T>(path: string, parse: (text: string) => T): Promise<T> {

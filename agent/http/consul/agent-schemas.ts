@@ -101,7 +101,7 @@ export const operations = {
       'Retire a failed or stopped node: its state is `left`, and its problems end. An enrolled node loses its certificate and its tokens.',
     query: {
       prune: 'Also remove it from the list of members.',
-      revoke: 'Revoke the certificate and the tokens of an enrolled client agent even if it is alive.',
+      revoke: 'Do that to an enrolled client agent even if it is alive.',
     },
     answer: z
       .object({ Revoked: z.literal(true) })

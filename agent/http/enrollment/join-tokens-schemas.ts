@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { roles } from '../../../proto/enrollment/join-token.ts';
 import { duration } from '../../../proto/schema/definitions/duration.ts';
-import { joinTokenMsMax } from '../../../proto/schema/rpc/enrollment.ts';
+import { joinTokenMsMax, listedHostsMax } from '../../../proto/schema/rpc/enrollment.ts';
 import { count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
@@ -24,6 +24,12 @@ const joinToken = z.object({
   MaxUses: count.nullable().describe('Null: any number of hosts.'),
   Expires: text,
   Description: text,
+  Hosts: z
+    .array(z.object({ Node: text, InCatalog: z.boolean() }))
+    .describe(
+      `At most ${listedHostsMax} of the hosts that are enrolled with it, first those that are not in the catalog.`,
+    ),
+  HostCount: count,
 });
 export type ApiJoinToken = JsonOf<typeof joinToken>;
 
@@ -32,11 +38,24 @@ const createdJoinToken = joinToken.extend({
 });
 export type CreatedJoinToken = JsonOf<typeof createdJoinToken>;
 
+const revokedHosts = z.object({
+  Revoked: z.array(text).describe(`At most ${listedHostsMax} names.`),
+  RevokedCount: count,
+  Servers: z
+    .array(text)
+    .describe('Hosts of the token that were not revoked, because they are servers of the cluster.'),
+});
+export type ApiRevokedHosts = JsonOf<typeof revokedHosts>;
+
 export const operations = {
   'GET /v1/join-tokens': {
     summary: 'The tokens with which hosts enroll, without their secrets.',
     answer: z.array(joinToken),
   },
   'PUT /v1/join-tokens': { summary: 'Create a join token.', body: joinTokenBody, answer: createdJoinToken },
-  'DELETE /v1/join-tokens/{id}': { summary: 'Revoke a join token. Hosts that have enrolled with it stay.' },
+  'DELETE /v1/join-tokens/{id}': {
+    summary: 'Revoke a join token.',
+    query: { hosts: 'Also revoke the hosts that have enrolled with it, except for servers of the cluster.' },
+    answer: revokedHosts,
+  },
 } satisfies Operations;

@@ -6,9 +6,9 @@ import type { ListedJoinToken } from '../../../proto/rpc.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
-import { type ApiResponse, empty, json } from '../response.ts';
+import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import type { ApiJoinToken, CreatedJoinToken } from './join-tokens-schemas.ts';
+import type { ApiJoinToken, ApiRevokedHosts, CreatedJoinToken } from './join-tokens-schemas.ts';
 
 const schemas = lazyImport(() => import('./join-tokens-schemas.ts'));
 
@@ -38,9 +38,11 @@ async function create(
   return json({ ...tokenJson(token), Token: formatJoinToken({ role, secret, ...cluster }) });
 }
 
-async function revoke(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
-  await rpc.call('joinToken.revoke', { id: request.required('Missing join token id') });
-  return empty();
+async function revoke(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiRevokedHosts>> {
+  const id = request.required('Missing join token id');
+  const withHosts = request.has('hosts') && request.get('hosts') !== 'false';
+  const { revoked, revokedCount, servers } = await rpc.call('joinToken.revoke', { id, withHosts });
+  return json({ Revoked: [...revoked], RevokedCount: revokedCount, Servers: [...servers] });
 }
 
 function tokenJson(token: ListedJoinToken): ApiJoinToken {
@@ -52,5 +54,7 @@ function tokenJson(token: ListedJoinToken): ApiJoinToken {
     MaxUses: token.usesMax,
     Expires: isoTime(token.expiresMs),
     Description: token.description,
+    Hosts: token.hosts.map(({ node, isInCatalog }) => ({ Node: node, InCatalog: isInCatalog })),
+    HostCount: token.hostCount,
   };
 }

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { Refusal } from '../../enrollment/exchange.ts';
 import { roles } from '../../enrollment/join-token.ts';
-import { call, type Nothing, noParams } from './wire.ts';
+import { call, noParams } from './wire.ts';
 
 const secretHash = z.string().regex(/^[0-9a-f]{64}$/);
 const role = z.enum(roles);
@@ -29,6 +29,19 @@ export type JoinTokenRow = Readonly<z.infer<typeof joinTokenRow>>;
 export interface ListedJoinToken extends Omit<JoinTokenRow, 'secretHash' | 'isRevoked'> {
   readonly id: string;
   readonly state: 'valid' | 'expired' | 'used' | 'revoked';
+  /** The hosts that are enrolled with it: at most `listedHostsMax`, first those that the catalog does not have. */
+  readonly hosts: ReadonlyArray<{ readonly node: string; readonly isInCatalog: boolean }>;
+  readonly hostCount: number;
+}
+
+export const listedHostsMax = 100;
+
+export interface RevokedHosts {
+  /** At most `listedHostsMax` names. */
+  readonly revoked: readonly string[];
+  readonly revokedCount: number;
+  /** Hosts of the token that were not revoked, because they are in the Raft configuration. */
+  readonly servers: readonly string[];
 }
 
 /** One value for each token of a host: those of its agent, of DNS, and of its administrator. */
@@ -65,6 +78,7 @@ export type EnrollmentRequest = z.infer<typeof enrollmentRequest>;
 /** What `rollcall init` leaves for the first start of the server. */
 export interface InitialEnrollment {
   readonly host: EnrollingHost;
+  readonly caFingerprint: string;
   readonly joinTokens: readonly JoinTokenDraft[];
 }
 
@@ -74,8 +88,10 @@ export const enrollmentRpc = {
     joinTokenDraft.omit({ expiresMs: true }).extend({ ttlMs: z.int().positive().max(joinTokenMsMax) }),
   ).returns<{ token: ListedJoinToken; caFingerprint: string; servers: readonly string[] }>(),
   'joinToken.list': call(noParams).returns<{ tokens: readonly ListedJoinToken[] }>(),
-  /** Rejects with NOT_FOUND. */
-  'joinToken.revoke': call(z.object({ id: z.string().max(64) })).returns<Nothing>(),
+  /** `withHosts` also revokes the hosts that have enrolled with it. Rejects with NOT_FOUND. */
+  'joinToken.revoke': call(
+    z.object({ id: z.string().max(64), withHosts: z.boolean().optional() }),
+  ).returns<RevokedHosts>(),
   /** From the server that the host has called. A repetition changes nothing. */
   'enrollment.enroll': call(
     z.object({ host: enrollingHost, joinSecretHash: secretHash, clusterId: z.string().max(64) }),

@@ -4,9 +4,10 @@ import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import type { AppliedKind } from '../../../proto/schema/definitions/applied.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
-import type { Catalog } from '../../catalog/catalog.ts';
 import { type AppliedState, cronCheckId, setAgents, setCronRun, workTopics } from '../applied-state.ts';
 import type { Change } from '../change.ts';
+import type { CoreState } from '../core-state.ts';
+import type { EnrollmentState } from '../enrollment-state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { registerNode } from './catalog-register.ts';
 import { checkInput, type EventMeta, putCheck, removeCheck } from './checks.ts';
@@ -44,14 +45,17 @@ export interface Definitions {
 const byOperator: EventMeta = { Cause: 'operator' };
 
 /** Returns the offset of its event. */
-export function applyDefinitions(change: AppliedChange, body: Definitions): ApplyResult<{ event: number }> {
+export function applyDefinitions(
+  change: Change<AppliedState & EnrollmentState>,
+  body: Definitions,
+): ApplyResult<{ event: number }> {
   const { state, catalog, index } = change;
   if (state.appliedIndex !== body.after) {
     const text =
       'another apply changed the definitions at the same time, so this one changed nothing: run it again';
     return reject('INDEX_CHANGED', text);
   }
-  const taken = takenName(catalog, body);
+  const taken = takenName(state, body);
   if (taken !== null) return reject('BAD_REQUEST', taken);
   const event = change.emit({ Kind: 'definitions.applied', Cause: 'operator', ...body.event });
   for (const { kind, name } of body.remove) {
@@ -82,12 +86,18 @@ export function applyDefinitions(change: AppliedChange, body: Definitions): Appl
 
 /** The error for the first target or cron job whose name another node has; null if there is none. */
 export function takenName(
-  catalog: Catalog,
+  { catalog, enrolledNodes }: Readonly<CoreState & EnrollmentState>,
   { put, remove }: Pick<Definitions, 'put' | 'remove'>,
 ): string | null {
   const freed = new Set(remove.flatMap(({ kind, name }) => (kind === 'fleet_checks' ? [] : [name])));
+  // A host that has not started yet is not in the catalog.
+  const enrolled = new Map([...enrolledNodes.keys()].map((node) => [node.toLowerCase(), node]));
   for (const { kind, name } of put) {
-    const row = kind === 'fleet_checks' ? undefined : catalog.nodeIgnoringCase(name);
+    if (kind === 'fleet_checks') continue;
+    const row = catalog.nodeIgnoringCase(name);
+    const host = enrolled.get(name.toLowerCase());
+    if (row === undefined && host !== undefined)
+      return `${kind}: the name "${name}" is taken by an enrolled host, ${host}: choose another name`;
     if (row === undefined || freed.has(row.name) || (row.name === name && row.appliedAs === kind)) continue;
     const owner = row.appliedAs === undefined ? 'a node' : `one of the ${row.appliedAs}`;
     return `${kind}: the name "${name}" is taken by ${owner}, ${row.name}: choose another name`;

@@ -11,6 +11,7 @@ import {
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
+import type { EnrollmentState } from '../enrollment-state.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, putCheck, removeCheck } from './checks.ts';
@@ -28,7 +29,7 @@ export interface SyncBody {
 
 /** Returns the number of corrected rows, and the last revision of this journal in the catalog. */
 export function applySync(
-  change: Change,
+  change: Change<EnrollmentState>,
   body: SyncBody,
 ): ApplyResult<{ repairs: number; revision: number }> {
   const row = upsertAgentNode(change, body.identity);

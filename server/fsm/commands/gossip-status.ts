@@ -6,6 +6,7 @@ import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { expectBack } from '../../problems/nodes.ts';
 import type { ProblemsState } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
+import type { EnrollmentState } from '../enrollment-state.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import {
@@ -19,7 +20,7 @@ import {
 
 /** Gossip has an alive member that the catalog does not contain, or contains as failed or left. */
 export function applyNodeAlive(
-  change: Change,
+  change: Change<EnrollmentState>,
   body: { identity: AgentIdentity; incarnation: number },
 ): ApplyResult {
   const { identity } = body;

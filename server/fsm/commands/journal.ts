@@ -17,6 +17,7 @@ import { type RecordChange, recordNode } from '../../availability/record.ts';
 import { startsAnew } from '../../problems/checks.ts';
 import { type ProblemsState, setIn } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
+import type { EnrollmentState } from '../enrollment-state.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, emitCheckEvent, putCheck, removeCheck } from './checks.ts';
@@ -32,7 +33,7 @@ export interface JournalBody {
 
 /** Returns the last revision of this journal in the catalog. */
 export function applyJournal(
-  change: Change<ProblemsState> & RecordChange,
+  change: Change<ProblemsState & EnrollmentState> & RecordChange,
   body: JournalBody,
 ): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);

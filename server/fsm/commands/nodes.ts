@@ -8,6 +8,7 @@ import type { EventCause } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
+import type { EnrollmentState } from '../enrollment-state.ts';
 import type { CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import { writeCheck } from './checks.ts';
@@ -19,10 +20,15 @@ export const leftOutput = 'Agent left the cluster';
 
 /**
  * Creates or updates the row of an agent. Its state remains as gossip reported it, unless the row is new or the data directory
- * is another one. Rejects a name that a running agent with another node id has.
+ * is another one. Rejects a name that a running agent with another node id has, and that of a revoked node.
  */
-export function upsertAgentNode(change: Change, identity: AgentIdentity): NodeRow | { error: CommandError } {
+export function upsertAgentNode(
+  change: Change<EnrollmentState>,
+  identity: AgentIdentity,
+): NodeRow | { error: CommandError } {
   const { catalog } = change;
+  if (change.state.revokedNames.has(identity.node))
+    return reject('PERMISSION_DENIED', `Permission denied: ${identity.node} was removed from the cluster`);
   const row = catalog.node(identity.node);
   if (row?.appliedAs !== undefined) {
     return reject(

@@ -9,6 +9,8 @@ import {
   type InitialEnrollment,
   type JoinTokenDraft,
   joinTokenRow,
+  listedHostsMax,
+  type RevokedHosts,
 } from '../../../proto/schema/rpc/enrollment.ts';
 import type { ProblemsState } from '../../problems/state.ts';
 import { type AclState, removeToken } from '../acl-state.ts';
@@ -22,9 +24,11 @@ import {
 } from '../enrollment-rules.ts';
 import { type EnrollmentState, ensureReadPolicy, putEnrolledNode, revokeNode } from '../enrollment-state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
-import { defineTable } from '../table.ts';
+import { defineTable, type RestoreContext } from '../table.ts';
+import type { NodeExitsState } from './node-exits.ts';
+import { applyRetire } from './problems.ts';
 
-type TableChange = Change<EnrollmentState & ProblemsState & { acl: AclState }>;
+type TableChange = Change<EnrollmentState & ProblemsState & NodeExitsState & { acl: AclState }>;
 
 /** What the leader adds for the tokens of a host. */
 export interface TokenFields extends Pick<EnrolledNode, 'accessorIds'> {
@@ -37,17 +41,18 @@ const joinTokensMax = 1_000;
 export const enrollmentTable = defineTable({
   name: 'enrollment',
   empty: (): EnrollmentState => ({
-    isInitialized: false,
+    caFingerprint: '',
     joinTokens: new Map(),
     enrolledNodes: new Map(),
     revokedKeys: new Map(),
+    revokedNames: new Set(),
   }),
   records: {
-    initialized: {
-      schema: z.literal(true),
-      save: ({ isInitialized }) => (isInitialized ? [true as const] : []),
-      load(state) {
-        state.isInitialized = true;
+    caFingerprint: {
+      schema: z.string(),
+      save: ({ caFingerprint }) => (caFingerprint === '' ? [] : [caFingerprint]),
+      load(state, fingerprint) {
+        state.caFingerprint = fingerprint;
       },
     },
     joinToken: {
@@ -61,30 +66,47 @@ export const enrollmentTable = defineTable({
       load: ({ enrolledNodes }, row) => enrolledNodes.set(row.node, row),
     },
     revokedKey: {
-      schema: z.tuple([z.string(), z.object({ node: z.string(), nodeId: z.string() })]),
+      schema: z.tuple([z.string(), z.string()]),
       save: ({ revokedKeys }) => revokedKeys,
       load: ({ revokedKeys }, row) => revokedKeys.set(...row),
+    },
+    revokedName: {
+      schema: z.string(),
+      save: ({ revokedNames }) => revokedNames,
+      load: ({ revokedNames }, name) => revokedNames.add(name),
     },
   },
   restore: restoreEnrollment,
   commands: {
     'enrollment.init': { level: 1, version: 1, apply: applyInit },
     'enrollment.enroll': { level: 1, version: 1, apply: applyEnroll },
+    'enrollment.admit': { level: 1, version: 1, apply: applyAdmit },
     'joinToken.create': { level: 1, version: 1, apply: applyTokenCreate },
     'joinToken.revoke': { level: 1, version: 1, apply: applyTokenRevoke },
   },
   onEvent: onNodeEvent,
 });
 
-/** Hosts that have enrolled since the snapshot stay, and removed ones stay removed. */
-function restoreEnrollment(change: TableChange, saved: EnrollmentState): void {
+/**
+ * Hosts that have enrolled since the snapshot stay, and removed ones stay removed. The join tokens and hosts of another CA get no
+ * rights here: a new cluster is the way to lock out the thief of a server.
+ */
+function restoreEnrollment(
+  change: TableChange,
+  saved: EnrollmentState,
+  { catalogBefore }: RestoreContext,
+): void {
   const { state } = change;
   const { acl } = state;
-  state.isInitialized ||= saved.isInitialized;
-  state.joinTokens = new Map([...saved.joinTokens, ...state.joinTokens]);
-  state.revokedKeys = new Map([...saved.revokedKeys, ...state.revokedKeys]);
-  const rows = [...saved.enrolledNodes, ...state.enrolledNodes];
-  state.enrolledNodes = new Map(rows.filter(([, row]) => !state.revokedKeys.has(row.publicKey)));
+  if (saved.caFingerprint === state.caFingerprint) {
+    state.joinTokens = new Map([...saved.joinTokens, ...state.joinTokens]);
+    state.revokedKeys = new Map([...saved.revokedKeys, ...state.revokedKeys]);
+    const rows = [...saved.enrolledNodes, ...state.enrolledNodes];
+    state.enrolledNodes = new Map(rows.filter(([, row]) => !state.revokedKeys.has(row.publicKey)));
+    for (const name of saved.revokedNames)
+      if (!state.enrolledNodes.has(name) && catalogBefore.node(name) === undefined)
+        state.revokedNames.add(name);
+  }
   for (const token of [...acl.tokens.values()]) {
     if (token.enrolled === undefined) continue;
     const { node, purpose } = token.enrolled;
@@ -93,7 +115,7 @@ function restoreEnrollment(change: TableChange, saved: EnrollmentState): void {
   // Removing a token also removes the entry of a newer one with the same secret.
   for (const token of acl.tokens.values())
     if (token.enrolled) acl.accessors.set(token.secretHash, token.accessorId);
-  if (!state.isInitialized) return;
+  if (state.caFingerprint === '') return;
   ensureReadPolicy(change);
   acl.bootstrapIndex ||= change.index;
 }
@@ -101,8 +123,8 @@ function restoreEnrollment(change: TableChange, saved: EnrollmentState): void {
 /** Runs once in the life of a cluster, so that tokens that were deleted later do not return. */
 function applyInit(change: TableChange, body: InitialEnrollment & TokenFields): ApplyResult {
   const { state } = change;
-  if (state.isInitialized) return unchanged;
-  state.isInitialized = true;
+  if (state.caFingerprint !== '') return unchanged;
+  state.caFingerprint = body.caFingerprint;
   // Otherwise anybody could get a management token with `acl bootstrap`.
   state.acl.bootstrapIndex ||= change.index;
   const { host, accessorIds, datacenter } = body;
@@ -123,6 +145,13 @@ function applyEnroll(
   const token = state.joinTokens.get(id)!;
   if (!isRepetition(state, body)) state.joinTokens.set(id, { ...token, uses: token.uses + 1 });
   putEnrolledNode(change, { ...host, accessorIds, joinTokenId: id, isReplaceable: false }, datacenter);
+  change.emit({
+    Kind: 'node.enrolled',
+    Node: host.node,
+    Output: `enrolled as a ${host.role} with the join token ${id}`,
+    Cause: 'join',
+    Evidence: { Role: host.role, JoinToken: id },
+  });
   for (const row of state.enrolledNodes.values()) {
     if (state.enrolledNodes.size <= enrolledNodesMax) break;
     if (row.isReplaceable) revokeNode(change, row.node);
@@ -131,11 +160,14 @@ function applyEnroll(
 }
 
 function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraft }): ApplyResult {
-  const { joinTokens } = change.state;
+  const { joinTokens, enrolledNodes } = change.state;
   const id = joinTokenId(token.secretHash);
   if (joinTokens.has(id)) return unchanged;
   if (joinTokens.size >= joinTokensMax) {
-    const ended = [...joinTokens].find(([, row]) => joinTokenState(row, change.timeMs) !== 'valid');
+    const unusable = [...joinTokens].filter(([, row]) => joinTokenState(row, change.timeMs) !== 'valid');
+    // The list of tokens is the only one that has hosts that never started.
+    const withHosts = new Set([...enrolledNodes.values()].map((row) => row.joinTokenId));
+    const ended = unusable.find(([other]) => !withHosts.has(other)) ?? unusable[0];
     if (ended === undefined)
       return reject('BUSY', `too many join tokens (limit ${joinTokensMax}): revoke one first`);
     joinTokens.delete(ended[0]);
@@ -144,12 +176,30 @@ function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraf
   return {};
 }
 
-function applyTokenRevoke({ state: { joinTokens } }: TableChange, { id }: { id: string }): ApplyResult {
-  const token = joinTokens.get(id);
+/** `withHosts` also removes the hosts that have enrolled with it, except for servers: without them the cluster may have no quorum. */
+function applyTokenRevoke(
+  change: TableChange,
+  { id, withHosts }: { id: string; withHosts?: boolean },
+): ApplyResult<RevokedHosts> {
+  const { state, catalog } = change;
+  const token = state.joinTokens.get(id);
   if (token === undefined)
     return reject('NOT_FOUND', 'there is no join token with this id: see `rollcall join-token list`');
-  joinTokens.set(id, { ...token, isRevoked: true });
-  return {};
+  state.joinTokens.set(id, { ...token, isRevoked: true });
+  const revoked: string[] = [];
+  const servers: string[] = [];
+  for (const { node, joinTokenId } of withHosts ? [...state.enrolledNodes.values()] : []) {
+    if (joinTokenId !== id) continue;
+    const isServer = state.servers.has(catalog.node(node)?.id ?? '');
+    if (!isServer) applyRetire(change, { node, isLeaving: false, evenIfAlive: true });
+    (isServer ? servers : revoked).push(node);
+  }
+  return { revoked: revoked.slice(0, listedHostsMax), revokedCount: revoked.length, servers };
+}
+
+/** An agent with a token for the name of a removed node has called. */
+function applyAdmit({ state }: TableChange, { node }: { node: string }): ApplyResult {
+  return state.revokedNames.delete(node) ? {} : unchanged;
 }
 
 /**

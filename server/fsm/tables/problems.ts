@@ -85,7 +85,7 @@ export const problemsTable = defineTable({
 const retiringMs = 120_000;
 
 /** `isLeaving`: the agent is about to leave. Without it, a node that is alive is not changed, unless `evenIfAlive` revokes it. */
-function applyRetire(
+export function applyRetire(
   change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
   { node, isLeaving, evenIfAlive }: { node: string; isLeaving: boolean; evenIfAlive?: boolean },
 ): ApplyResult<{ isRetired: boolean; isRevoked: boolean }> {
@@ -98,7 +98,8 @@ function applyRetire(
     );
   }
   const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
-  if (row?.state === 'failed') {
+  // Nobody can update the checks of a revoked node, so its services must not stay in discovery.
+  if (row?.state === 'failed' || (isRevoked && row?.state === 'alive')) {
     applyNodeLeft(change, { kind: 'node.left', v: 1, node, life: row.life, cause: 'operator' });
     change.markChanged('catalog');
     return { isRetired: true, isRevoked };

@@ -6,11 +6,14 @@ import {
   enrollmentRpc,
   type JoinTokenRow,
   type ListedJoinToken,
+  listedHostsMax,
 } from '../../../proto/schema/rpc/enrollment.ts';
 import { type Authority, makeAccessorIds, requireInitialized } from '../../enrollment/authority.ts';
 import { isRepetition, joinTokenState, refusalOf } from '../../fsm/enrollment-rules.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
+
+type Hosts = Array<ListedJoinToken['hosts'][number]>;
 
 /** More addresses would make a token too long to copy. */
 const addressesMax = 5;
@@ -40,16 +43,21 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     ...leaderRead,
     handle: (_, { context, consensus }) => {
       const nowMs = context.clock.wallMs();
-      return { tokens: [...consensus.fsm.state.joinTokens.values()].map((row) => listed(row, nowMs)) };
+      const { joinTokens, enrolledNodes, catalog } = consensus.fsm.state;
+      const hosts = new Map([...joinTokens.keys()].map((id) => [id, [] as Hosts]));
+      for (const { node, joinTokenId } of enrolledNodes.values())
+        hosts.get(joinTokenId)?.push({ node, isInCatalog: catalog.node(node) !== undefined });
+      return { tokens: [...joinTokens].map(([id, row]) => listed(row, nowMs, hosts.get(id))) };
     },
   },
   'joinToken.revoke': {
     access: 'acl:write',
     runsOn: 'leader',
     idempotency: 'idempotent',
-    handle: async ({ id }, { consensus }) => {
-      await consensus.raftNode.propose({ kind: 'joinToken.revoke', v: 1, id });
-      return {};
+    handle: async ({ id, withHosts = false }, { consensus }) => {
+      const command = { kind: 'joinToken.revoke', v: 1, id, withHosts } as const;
+      const { revoked, revokedCount, servers } = await consensus.raftNode.propose(command);
+      return { revoked, revokedCount, servers };
     },
   },
   'enrollment.enroll': {
@@ -107,7 +115,14 @@ function authorityOf({ authority, name }: MethodContext): Authority {
   throw new ExpectedError('BAD_REQUEST', text);
 }
 
-function listed(row: JoinTokenRow, nowMs: number): ListedJoinToken {
+function listed(row: JoinTokenRow, nowMs: number, all: Hosts = []): ListedJoinToken {
   const { secretHash, isRevoked: _, ...shown } = row;
-  return { ...shown, id: joinTokenId(secretHash), state: joinTokenState(row, nowMs) };
+  const hosts = all.sort((a, b) => Number(a.isInCatalog) - Number(b.isInCatalog)).slice(0, listedHostsMax);
+  return {
+    ...shown,
+    id: joinTokenId(secretHash),
+    state: joinTokenState(row, nowMs),
+    hosts,
+    hostCount: all.length,
+  };
 }

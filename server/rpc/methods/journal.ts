@@ -53,8 +53,10 @@ export const journalMethods = defineMethods(journalRpc, {
     runsOn: 'leader',
     idempotency: 'idempotent',
     readBarrier: 'default',
-    handle: async (params, { context, consensus }) => {
+    handle: async (params, { context, consensus, caller }) => {
       const { identity } = params;
+      // The node may have been revoked during the read barrier, and `ensureNode` would let it back in.
+      requireOwnNode(context, caller, identity);
       await leaderTasksOf(context).liveness().ensureNode(identity);
       // Its services and checks were removed when it left. The comparison makes sense only after gossip has reported it as
       // alive.

@@ -5,6 +5,8 @@ import { code, page, table } from './markdown.ts';
 import { keysOf, keyTable, type Schema } from './schema-keys.ts';
 
 const kinds: Readonly<Record<EventKind, string>> = {
+  'node.enrolled':
+    'A host has enrolled; its agent may not run yet. `Evidence` has its `Role` and the id of the `JoinToken`.',
   'node.joined': 'A node has joined the cluster, or was registered through the catalog API.',
   'node.failed': 'Gossip has declared a node failed. `Evidence` has the probes and suspicions.',
   'node.recovered': 'A failed node is alive again.',

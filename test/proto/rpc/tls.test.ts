@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import net from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import tls from 'node:tls';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectRpc, makeRpcHost, type RpcHost, type RpcIdentity } from '../../../proto/rpc/client.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
 import { type TlsMaterial, tlsNetwork } from '../../../proto/rpc/tls.ts';
@@ -154,4 +156,17 @@ test('an agent drops a server with a client certificate when a reload turns on v
   const connection = await connectRpc(address, host(network, 'web-1', 'agent'));
   rules = material('member');
   await expect(connection.call('status', {})).rejects.toThrow('showed no server certificate');
+});
+
+test('a connection whose TLS handshake does not end is closed', async () => {
+  const { createServer } = tls;
+  const spy = vi
+    .spyOn(tls, 'createServer')
+    .mockImplementation((options) => createServer({ ...options, handshakeTimeout: 20 }));
+  onTestFinished(() => spy.mockRestore());
+  const { address, refused } = await listening(() => material('server'));
+  const socket = net.connect(address.port, address.host).resume();
+  socket.write(Buffer.of(0x16));
+  await once(socket, 'close');
+  expect(refused.map(({ detail }) => detail)).toEqual(['TLS: TLS handshake timeout']);
 });

@@ -4,6 +4,7 @@ import type { NodeProbe, Observation } from '../../../proto/rpc.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
 import { Liveness } from '../../../server/liveness/liveness.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
+import { applicant, joinTokenOf, tokenFields } from '../enrollment/fixtures.ts';
 import { FakeGossip } from '../fakes.ts';
 import { checkOf, FsmHarness, identityOf, put } from '../fsm-harness.ts';
 import { contextOf, observed } from './fixtures.ts';
@@ -501,4 +502,31 @@ test('2,000 nodes that fail at once are all written, a limited number at a time'
   expect(proposed.length).toBeLessThan(1_000);
   await clock.settleFor(12_000);
   expect(proposed).toHaveLength(2_000);
+});
+
+test('gossip does not bring a revoked node back, also after it was reaped, but its next enrollment does', async () => {
+  const enroll = (key: string) =>
+    harness.commit({
+      kind: 'enrollment.enroll',
+      v: 1,
+      ...applicant('web-1', 'join', 'client', key),
+      ...tokenFields(),
+    });
+  const state = () => harness.fsm.state.catalog.node('web-1')?.state;
+  harness.commit({ kind: 'joinToken.create', v: 1, token: joinTokenOf('join') });
+  enroll('old');
+  harness.alive('web-1');
+  gossip.setMember('web-1');
+  lead();
+  harness.commit({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: false, evenIfAlive: true });
+  gossip.setMember('web-1', { incarnation: 2 });
+  await clock.settleFor(180_000);
+  expect(state()).toBe('left');
+  harness.commit({ kind: 'node.reap', v: 1, node: 'web-1', life: 1 });
+  enroll('new');
+  await clock.settleFor(180_000);
+  expect(proposed).toEqual([]);
+  void liveness.ensureNode(identityOf('web-1'));
+  await clock.settleFor(1_000);
+  expect(state()).toBe('alive');
 });

@@ -67,6 +67,7 @@ async function startServer({ pair = own.pairOf('s1', 'server'), ca = own.ca, ahe
     logger: silent,
     gossip: { members: () => [] },
     isServer: () => true,
+    state: () => null,
     rpc: () => ({
       call: async (_, params) => {
         leader.requests.push(params as never);
@@ -304,4 +305,10 @@ test('a caller without a token gets a limited number of connections and bytes', 
   expect(String(await once(greeted[1]!.secured, 'data'))).toContain('"refused"');
   await greeted[0]!.closed;
   expect(leader.requests).toEqual([]);
+});
+
+test('a token whose server is down leads to a new token from another server', async () => {
+  const host = newHost();
+  const token = /rollcall1-client-\S+/.exec((await host.init('--server-port', '1')).text)![0];
+  expect((await newHost().enroll(token)).text).toContain('`rollcall join-token create` on a running server');
 });

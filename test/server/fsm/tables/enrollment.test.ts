@@ -9,22 +9,25 @@ import { recordsIn } from '../../../../server/fsm/restore-snapshot.ts';
 import { viewState } from '../../../../server/fsm/snapshot.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from '../../enrollment/fixtures.ts';
-import { FsmHarness, identityOf, startMs } from '../../fsm-harness.ts';
+import { checkOf, FsmHarness, identityOf, membershipOf, put, startMs } from '../../fsm-harness.ts';
 import { tokenOf } from '../../rpc/tokens.ts';
 
 const initial = {
   kind: 'enrollment.init',
   v: 1,
   host: hostOf('s1', 'server'),
+  caFingerprint: 'ca',
   joinTokens: [joinTokenOf('join')],
 } as const;
 
 class Cluster extends FsmHarness {
-  constructor(...nodes: string[]) {
+  /** Another key than `s1` gives the cluster another first server, CA and join token. */
+  constructor(nodes: string | string[] = [], key = 's1') {
     super();
-    this.commit({ ...initial, ...tokenFields() });
+    const other = { host: hostOf('s1', 'server', key), caFingerprint: key, joinTokens: [joinTokenOf(key)] };
+    this.commit({ ...initial, ...(key !== 's1' && other), ...tokenFields() });
     this.alive('s1');
-    for (const node of nodes) {
+    for (const node of [nodes].flat()) {
       this.enroll(node);
       this.alive(node);
     }
@@ -252,4 +255,71 @@ test('a restore locks out no newer host, and lets no removed host or revoked tok
 test('a certificate is refused under the name of another node', () => {
   const certificate = { publicKey: '', isP256: true, enrolledAs: 'web-1' };
   expect(() => checkCertificate(null, 'db-1', certificate)).toThrow('showed the certificate of web-1');
+});
+
+test('a snapshot of another CA gives its join tokens, hosts and operator tokens no rights', () => {
+  const stolen = new Cluster('web-1');
+  stolen.addToken('servers', { role: 'server' });
+  const cluster = new Cluster([], 'new');
+  cluster.restore(stolen.save());
+  for (const secret of ['s1-admin', 's1-agent', 'web-1-dns']) expect(() => cluster.access(secret)).toThrow();
+  expect(cluster.enroll('thief', { secret: 'servers', role: 'server' })).toContain(
+    'do not know this join token',
+  );
+  expect(cluster.working('s1', 'new')).toEqual(everything);
+  cluster.failed('web-1');
+  cluster.retire('web-1');
+  expect(cluster.enroll('web-1', { secret: 'new', key: 'again' })).toBe('enrolled');
+});
+
+test('a snapshot of the same CA brings its hosts back', () => {
+  const cluster = new Cluster();
+  cluster.restore(new Cluster('web-1').save());
+  expect(cluster.working('web-1')).toEqual(everything);
+});
+
+test('revoking a join token with its hosts removes also those that never started, but no server', () => {
+  const cluster = new Cluster('web-1');
+  cluster.journal('web-1', [put(1, checkOf('disk'))]);
+  cluster.enroll('hidden');
+  const id = joinTokenId(hashSecret('join'));
+  expect(cluster.events.at(-1)).toMatchObject({
+    Kind: 'node.enrolled',
+    Node: 'hidden',
+    Evidence: { JoinToken: id },
+  });
+  cluster.addToken('servers', { role: 'server' });
+  cluster.enroll('s2', { secret: 'servers', role: 'server' });
+  cluster.alive('s2');
+  cluster.commitMembership(membershipOf(['id-s1', 'id-s2']));
+  const revoke = (id: string, withHosts: boolean) =>
+    cluster.commit({ kind: 'joinToken.revoke', v: 1, id, withHosts });
+  revoke(id, false);
+  expect(cluster.working('hidden')).toEqual(everything);
+  expect(revoke(id, true)).toMatchObject({ revoked: ['web-1', 'hidden'], servers: [] });
+  expect([...cluster.working('hidden'), ...cluster.working('web-1')]).toEqual([]);
+  expect(cluster.fsm.state.catalog.checksOf('web-1')).toEqual([]);
+  expect(revoke(joinTokenId(hashSecret('servers')), true)).toMatchObject({ revoked: [], servers: ['s2'] });
+  expect(cluster.working('s2')).toEqual(everything);
+});
+
+test('a journal that was on its way during a revocation writes no check', () => {
+  const cluster = new Cluster('web-1');
+  cluster.journal('web-1', [put(1, checkOf('disk'))]);
+  cluster.retire('web-1', { evenIfAlive: true });
+  cluster.journal('web-1', [put(2, checkOf('load'))]);
+  expect(cluster.fsm.state.catalog.checksOf('web-1')).toEqual([]);
+});
+
+test('a target and an enrolled host that has not started cannot have the same name', () => {
+  const cluster = new Cluster();
+  const target = (name: string) => ({
+    targets: [{ name, checks: [{ id: 'ssh', tcp: 'a.example:22', interval: '30s' }] }],
+  });
+  cluster.enroll('Web-1');
+  expect(() => cluster.define(target('web-1'))).toThrow('is taken by an enrolled host, Web-1');
+  cluster.define(target('blog'));
+  expect(cluster.enroll('BLOG')).toBe(
+    'blog is the name of one of the targets: choose another one with --node',
+  );
 });

@@ -34,7 +34,12 @@ function filled(): FsmHarness {
   harness.alive('db-2');
   harness.commit({ kind: 'node.left', v: 1, node: 'db-2', life: 1, cause: 'leave' });
   harness.commit({ kind: 'node.reap', v: 1, node: 'db-2', life: 1 });
-  const initial = { host: hostOf('s1', 'server'), joinTokens: [joinTokenOf('join')], ...tokenFields() };
+  const initial = {
+    host: hostOf('s1', 'server'),
+    caFingerprint: 'ca',
+    joinTokens: [joinTokenOf('join')],
+    ...tokenFields(),
+  };
   harness.commit({ kind: 'enrollment.init', v: 1, ...initial });
   harness.commit({ kind: 'enrollment.enroll', v: 1, ...applicant('gone'), ...tokenFields() });
   harness.commit({ kind: 'node.retire', v: 1, node: 'gone', isLeaving: false });
@@ -133,6 +138,8 @@ test('every field of every table is saved and loaded', () => {
 test('a restore brings back the rows of every table that is restored, and raises all indexes', () => {
   const { state } = filled().fsm;
   const harness = new FsmHarness();
+  // Enrolled hosts are restored only into a cluster with the same CA.
+  harness.fsm.replace({ ...harness.fsm.state, caFingerprint: state.caFingerprint });
   restore(harness, state);
   const changedByRestore = new Set(['index', 'createIndex', 'modifyIndex', 'journalId', 'revision']);
   // These are merged by time: see `test/server/availability/record.test.ts`.

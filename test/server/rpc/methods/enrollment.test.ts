@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
+import { encode } from '../../../../proto/codec.ts';
 import type { RpcPeer } from '../../../../proto/rpc.ts';
+import { viewState } from '../../../../server/fsm/snapshot.ts';
 import { TestCluster, until } from '../../cluster.ts';
 import { applicant, hostOf, joinTokenOf } from '../../enrollment/fixtures.ts';
+import { FsmHarness } from '../../fsm-harness.ts';
 
 async function start() {
   const cluster = new TestCluster('enrollment');
@@ -12,6 +15,7 @@ async function start() {
     certificateTtlMs: 1,
     initial: {
       host: hostOf('s1', 'server'),
+      caFingerprint: 'ca',
       joinTokens: [joinTokenOf('join'), joinTokenOf('servers', { role: 'server' })],
     },
     issue: async ({ node, role }) => `${role} ${node}`,
@@ -58,4 +62,28 @@ test('a removed server loses its vote', async () => {
   });
   await cluster.settle(1_000);
   expect(next.raft!.membership.voters).toHaveLength(2);
+});
+
+test('the list of join tokens names a host that never started, and force-leave removes it', async () => {
+  const { cluster, follower, enroll } = await start();
+  await enroll(applicant('hidden'));
+  const hosts = async () => (await until(cluster, follower.rpc.call('joinToken.list', {}))).tokens[0]!.hosts;
+  expect(await hosts()).toEqual([{ node: 'hidden', isInCatalog: false }]);
+  await until(cluster, follower.rpc.call('node.retire', { node: 'hidden' }));
+  expect(await hosts()).toEqual([]);
+});
+
+test('a dead node of a restored snapshot fails without waiting for the next comparison', async () => {
+  const { cluster, leader } = await start();
+  const old = new FsmHarness();
+  old.alive('dead');
+  const records = encode(viewState(old.fsm.state).records);
+  const steps = [
+    { step: 'begin' },
+    { step: 'piece', number: 1, records },
+    { step: 'finish', pieces: 1 },
+  ] as const;
+  for (const step of steps) await until(cluster, leader.rpc.call('snapshot.restore', { id: 'r', ...step }));
+  await cluster.settle(65_000);
+  expect(leader.consensus.fsm.state.catalog.node('dead')?.state).toBe('failed');
 });
