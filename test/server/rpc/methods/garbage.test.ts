@@ -31,6 +31,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'cursor.list',
     'server.health',
     'autopilot.config',
+    'joinToken.list',
     'leader.time',
     'server.list',
     'silence.list',
