@@ -21,9 +21,6 @@ interface Expectation {
   below?: number;
 }
 
-/** For `len([BODY])`, Gatus counts the items of a JSON list, and the bytes of other bodies. */
-const emptyBodies = ['', '[]'];
-
 /** Collects the conditions of one endpoint. */
 export class BodyAssertions {
   readonly #texts = new Map<TextKey, string[]>();
@@ -35,8 +32,16 @@ export class BodyAssertions {
       this.#addText(...ofWholeBody(condition));
       return;
     }
-    const path = jsonPathOf(condition.path) + (condition.wrapper === 'len' ? '.length' : '');
+    const isLength = condition.wrapper === 'len';
+    if (!isLength && condition.path.endsWith('.length')) {
+      throw new Untranslatable('for Gatus "length" is only a key; a check would also take it as a size');
+    }
+    const path = jsonPathOf(condition.path) + (isLength ? '.length' : '');
     this.#json.set(path, merged(this.#json.get(path) ?? {}, ofValue(condition)));
+  }
+
+  get isEmpty(): boolean {
+    return this.#texts.size + this.#json.size === 0;
   }
 
   keys(): Record<string, unknown> {
@@ -61,10 +66,10 @@ function ofWholeBody(condition: Condition): [TextKey, readonly string[]] {
   const { wrapper, operator } = condition;
   if (wrapper === 'has') return [isRequired(condition) ? 'body_not_equals' : 'body_equals', ['']];
   if (wrapper === 'len') {
-    const comparison = `${operator} ${condition.operand}`;
-    if (['> 0', '>= 1', '!= 0'].includes(comparison)) return ['body_not_equals', emptyBodies];
-    if (['== 0', '<= 0', '< 1'].includes(comparison)) return ['body_equals', emptyBodies];
-    throw new Untranslatable('there is no limit for the size of a body; for a JSON list, assert "$.length"');
+    // Gatus counts the items of a JSON list, and the bytes of other bodies. No assertion does both.
+    throw new Untranslatable(
+      'for a JSON list, assert "$.length" in json; for a text, body_equals or body_not_equals',
+    );
   }
   if (!isEquality(condition)) throw new Untranslatable('if the body is a number, assert "$" in json');
   const pattern = patternOf(condition);

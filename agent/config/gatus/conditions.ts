@@ -18,8 +18,6 @@ const allStatuses = Array.from({ length: 500 }, (_, index) => 100 + index);
 const comparableRecords = ['A', 'AAAA', 'CNAME', 'NS', 'PTR'];
 
 export class Conditions {
-  /** The address that `[IP]` requires, which needs a second check. */
-  address: string | null = null;
   readonly #request: Request;
   readonly #body = new BodyAssertions();
   readonly #records: string[] = [];
@@ -44,6 +42,11 @@ export class Conditions {
     }
     const forbidsSlash = / != pat\(.*\//.test(text);
     return forbidsSlash ? 'Gatus ignores each / in a pattern and in the body; the new check does not' : null;
+  }
+
+  /** Whether some status or content of an answer makes the check fail. */
+  get judgesAnswer(): boolean {
+    return this.#statuses.length < allStatuses.length || !this.#body.isEmpty || this.#records.length > 0;
   }
 
   /** Throws `Untranslatable` if no response can fulfill all conditions. */
@@ -109,7 +112,7 @@ export class Conditions {
         this.#addBody(condition);
         break;
       case 'IP':
-        this.#addAddress(condition);
+        requireOwnAddress(condition, this.#request.host);
         break;
       case 'DOMAIN_EXPIRATION':
         throw new Untranslatable('no check reads the registration of a domain; use a script');
@@ -154,21 +157,14 @@ export class Conditions {
     }
     this.#records.push(values[0]!);
   }
+}
 
-  #addAddress({ operator, operand }: Condition): void {
-    const { host } = this.#request;
-    if (operator === '==' && operand === host) return;
-    if (
-      operator !== '==' ||
-      isIP(operand) === 0 ||
-      host === null ||
-      isIP(host) !== 0 ||
-      this.address !== null
-    ) {
-      throw new Untranslatable('only one required address of a host name is possible');
-    }
-    this.address = operand;
-  }
+/** Gatus asks the resolver of the system. A DNS check does not, and would be critical for a name from /etc/hosts. */
+function requireOwnAddress({ operator, operand }: Condition, host: string | null): void {
+  if (operator === '==' && operand === host && isIP(operand) !== 0) return;
+  throw new Untranslatable(
+    'if the name is in DNS and not in /etc/hosts, add a check with dns and dns_expect',
+  );
 }
 
 /** For what a check requires in any case. */

@@ -42,13 +42,13 @@ export interface GatusConversion {
 }
 
 export function convertGatus(files: readonly GatusFile[], problems: Problems): GatusConversion {
-  const defaultAlerts = defaultAlertsOf(files);
   const items: Item[] = [];
   const comments: string[] = [];
   const warn = (at: Place, key: string, message: string) => {
     problems.warning(at, [key], message);
     comments.push(`${key}: ${message}`);
   };
+  const defaultAlerts = defaultAlertsOf(files, warn);
   for (const [key, { keyAt, value }] of files.flatMap(({ tree }) => [...tree.entries])) {
     if (key === 'endpoints' || key === 'external-endpoints') {
       items.push(...translateList(key, value, defaultAlerts, problems));
@@ -98,14 +98,26 @@ function titleOf({ group, name }: Translation): string {
   return [group, name].filter((part) => part !== '').join('/') || 'without a name';
 }
 
-function defaultAlertsOf(files: readonly GatusFile[]): DefaultAlerts {
+function defaultAlertsOf(
+  files: readonly GatusFile[],
+  warn: (at: Place, key: string, message: string) => void,
+): DefaultAlerts {
   const found = new Map<string, Alert>();
   for (const { tree } of files) {
     const alerting = valueAt(tree, ['alerting']);
     for (const [provider, { value }] of alerting?.kind === 'map' ? alerting.entries : []) {
       const given = valueAt(value, ['default-alert']);
-      const alert = given && alertSchema.safeParse(toPlain(given)).data;
-      if (alert) found.set(provider, alert);
+      if (!given || toPlain(given) === null) continue;
+      const parsed = alertSchema.safeParse(toPlain(given));
+      if (parsed.success) found.set(provider, parsed.data);
+      else {
+        const { path, message } = parsed.error.issues[0]!;
+        warn(
+          given.at,
+          'alerting',
+          `not translated: ${[provider, 'default-alert', ...path].join('.')} ${message}; this default-alert is ignored`,
+        );
+      }
     }
   }
   return found;

@@ -1,13 +1,12 @@
 /** Translates one endpoint of Gatus to a target, or an external one to a cron job. */
-import { isIP } from 'node:net';
 import type { z } from 'zod';
-import { parseCheckDefinition } from '../../../proto/schema/definitions.ts';
+import { type AppliedKind, parseApplied } from '../../../proto/schema/definitions/applied.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { formatPath, type Path } from '../sources/source-tree.ts';
 import { Untranslatable } from './condition.ts';
 import { Conditions } from './conditions.ts';
-import { type Keys, requestOf } from './request.ts';
+import { type Keys, type Request, requestOf, withoutVariable } from './request.ts';
 import {
   type Alert,
   clientSchema,
@@ -16,7 +15,7 @@ import {
   endpointSchema,
   externalEndpointSchema,
 } from './schema.ts';
-import { withReferences } from './variables.ts';
+import { hasVariable, withReferences } from './variables.ts';
 
 export interface Note {
   /** Below the endpoint. */
@@ -40,6 +39,8 @@ export type DefaultAlerts = ReadonlyMap<string, Alert>;
 /** Defaults of Gatus. */
 const defaults = { interval: '60s', failures: 3, successes: 2 };
 const metaValueCharsMax = 512;
+/** The real names are chosen later. They are valid, and not longer than this one. */
+const longestName = 'x'.repeat(128);
 
 class Notes {
   readonly all: Note[] = [];
@@ -62,6 +63,7 @@ export function translateEndpoint(value: unknown, defaultAlerts: DefaultAlerts):
 export function translateExternalEndpoint(value: unknown): Translation {
   return translate(value, externalEndpointSchema, ({ heartbeat }, notes) => {
     const every = heartbeat?.interval ?? '0';
+    if (hasVariable(every)) throw new Untranslatable('heartbeat.interval cannot have a variable');
     const parsed = parseDuration(every);
     if (!parsed.ok || parsed.ms <= 0) {
       throw new Untranslatable(
@@ -69,7 +71,7 @@ export function translateExternalEndpoint(value: unknown): Translation {
       );
     }
     notes.add([], 'it becomes a cron job with a new URL and no token: change the program that reports');
-    return { every };
+    return validated('cron_jobs', { every }, notes);
   });
 }
 
@@ -116,51 +118,73 @@ function noteUnknownKeys(value: unknown, known: object, path: Path, notes: Notes
 
 function targetOf(endpoint: Endpoint, defaultAlerts: DefaultAlerts, notes: Notes): Keys {
   const request = requestOf(endpoint, notes.skip);
-  const conditions = new Conditions(request);
-  if (!endpoint.conditions?.length) throw new Untranslatable('it has no conditions');
-  let untranslated = 0;
-  for (const [index, text] of endpoint.conditions.entries()) {
-    try {
-      const difference = conditions.add(text);
-      if (difference !== null) notes.add(['conditions', index], `"${text}": ${difference}`);
-    } catch (error) {
-      if (!(error instanceof Untranslatable)) throw error;
-      const reason = `"${text}": ${error.message}`;
-      // Without its condition on the status, or without any, a passing check would say nothing.
-      const isStatus = request.type === 'http' && /\[STATUS\]/i.test(text);
-      untranslated++;
-      if (error.isEssential || isStatus || untranslated === endpoint.conditions.length) {
-        throw new Untranslatable(reason);
-      }
-      notes.skip(['conditions', index], reason);
-    }
+  const conditions = conditionsOf(endpoint, request, notes);
+  for (const [key, isHidden] of Object.entries(endpoint.ui ?? {})) {
+    if (!isHidden) continue;
+    notes.skip(
+      ['ui', key],
+      `ui.${key}: the output of the check shows its address and errors, also in notifications; write a secret as \${env:NAME}, whose value is hidden`,
+    );
   }
   const alerts = alertsOf(endpoint, defaultAlerts);
   const lowest = (key: 'failure-threshold' | 'success-threshold', fallback: number) =>
     alerts.length === 0
       ? fallback
       : Math.min(...alerts.map((alert) => Math.max(0, alert[key] ?? 0) || fallback));
-  const shared = {
-    interval: endpoint.interval ?? defaults.interval,
+  const fixed = (value: string | undefined, path: Path, instead = 'it is omitted') =>
+    withoutVariable(value, path, notes.skip, instead);
+  const labels = Object.entries(endpoint['extra-labels'] ?? {}).filter(
+    ([key, value]) => fixed(value, ['extra-labels', key]) !== undefined,
+  );
+  const check = {
+    id: request.type,
+    name: fixed(endpoint.name, ['name']),
+    ...request.keys,
+    ...conditions.keys(),
+    interval: fixed(endpoint.interval, ['interval'], `it is ${defaults.interval}`) ?? defaults.interval,
     failures_before_critical: lowest('failure-threshold', defaults.failures),
     success_before_passing: lowest('success-threshold', defaults.successes),
-    notes: alerts.find((alert) => alert.description)?.description,
-    labels: endpoint['extra-labels'],
+    notes: fixed(
+      alerts.find((alert) => alert.description)?.description,
+      ['alerts'],
+      'the description is omitted',
+    ),
+    labels: labels.length === 0 ? undefined : Object.fromEntries(labels),
   };
-  const checks: Keys[] = [
-    { id: request.type, name: endpoint.name, ...request.keys, ...conditions.keys(), ...shared },
-  ];
-  const { address } = conditions;
-  if (address !== null) {
-    const dns = { dns: request.host, dns_type: isIP(address) === 6 ? 'AAAA' : 'A', dns_expect: [address] };
-    checks.push({ id: 'address', name: `Address of ${request.host}`, ...dns, ...shared });
-  }
-  const providers = [...new Set(alerts.map((alert) => alert.type))].sort().join(',');
+  // Not "none" for a variable, since routes exclude that.
+  const types = alerts.map(({ type = '' }) => fixed(type, ['alerts'], 'the type is "unknown"') ?? 'unknown');
   const meta = {
-    group: endpoint.group?.slice(0, metaValueCharsMax) || undefined,
-    alerts: providers || 'none',
+    group: fixed(endpoint.group, ['group'])?.slice(0, metaValueCharsMax) || undefined,
+    alerts: [...new Set(types)].sort().join(',') || 'none',
   };
-  return { address: request.host ?? undefined, meta, checks: checks.map(validated) };
+  return validated('targets', { address: request.host ?? undefined, meta, checks: [check] }, notes);
+}
+
+/** Throws `Untranslatable` if the check would be misleading without the conditions that have no translation. */
+function conditionsOf({ conditions: texts = [] }: Endpoint, request: Request, notes: Notes): Conditions {
+  if (texts.length === 0) throw new Untranslatable('it has no conditions');
+  const conditions = new Conditions(request);
+  const isHttp = request.type === 'http';
+  const dropped: Array<{ text: string; reason: string }> = [];
+  for (const [index, text] of texts.entries()) {
+    try {
+      const difference = conditions.add(text);
+      if (difference !== null) notes.add(['conditions', index], `"${text}": ${difference}`);
+    } catch (error) {
+      if (!(error instanceof Untranslatable)) throw error;
+      const reason = `"${text}": ${error.message}`;
+      if (error.isEssential || (isHttp && /\[STATUS\]/i.test(text))) throw new Untranslatable(reason);
+      dropped.push({ text, reason });
+      notes.skip(['conditions', index], reason);
+    }
+  }
+  // An HTTP check would pass with status 500. The other types say enough by connecting, unless the answer was to be checked.
+  const needsAnswer = dropped.some(({ text }) => isHttp || /\[BODY\]/i.test(text));
+  if (dropped.length === texts.length || (needsAnswer && !conditions.judgesAnswer)) {
+    const reasons = dropped.map(({ reason }) => reason).join('; ');
+    throw new Untranslatable(`${reasons}; no condition on the status or the body remains`);
+  }
+  return conditions;
 }
 
 /** The enabled ones, with the defaults of their providers. */
@@ -170,14 +194,14 @@ function alertsOf({ alerts = [] }: Endpoint, defaultAlerts: DefaultAlerts): Aler
     .filter(({ enabled }) => enabled !== false);
 }
 
-/** Without the keys that are not set. Values with references are known only on the checking agent. */
-function validated(keys: Keys): Keys {
-  const check = Object.fromEntries(Object.entries(keys).filter(([, value]) => value !== undefined));
-  const parsed = parseCheckDefinition(check, { numericDurations: 'refused' });
-  const error = (parsed.ok ? [] : parsed.errors).find(({ path: [key = ''] }) => {
-    const value = check[key];
-    return typeof value !== 'string' || !value.includes('${env:');
-  });
-  if (error === undefined) return check;
-  throw new Untranslatable(`its check would not be valid: ${formatPath(error.path)} ${error.message}`);
+/** Without the keys that are not set. Throws `Untranslatable` if `rollcall apply` would refuse it. */
+function validated(kind: AppliedKind, keys: Keys, notes: Notes): Keys {
+  const written: Keys = JSON.parse(JSON.stringify(keys));
+  const parsed = parseApplied(kind, { name: longestName, ...written });
+  const texts = (parsed.ok ? parsed.warnings : parsed.errors).map(
+    ({ path, message }) => `${formatPath(path) || 'it'} ${message}`,
+  );
+  if (!parsed.ok) throw new Untranslatable(`apply would refuse it: ${texts[0]}`);
+  for (const text of texts) notes.add([], text);
+  return written;
 }

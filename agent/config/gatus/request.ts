@@ -2,9 +2,10 @@
 import { isIP } from 'node:net';
 import { isHost, parseAddress } from '../../../proto/text/address.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
-import type { Path } from '../sources/source-tree.ts';
+import { formatPath, type Path } from '../sources/source-tree.ts';
 import { Untranslatable } from './condition.ts';
 import type { Endpoint } from './schema.ts';
+import { hasVariable } from './variables.ts';
 
 export type Keys = Record<string, unknown>;
 
@@ -12,7 +13,6 @@ export interface Request {
   readonly type: 'http' | 'tcp' | 'udp' | 'icmp' | 'tls' | 'grpc' | 'dns';
   /** Null if it has a variable or is not valid. */
   readonly host: string | null;
-  /** NaN if it is a variable. */
   readonly timeoutMs: number;
   readonly keys: Keys;
 }
@@ -40,17 +40,24 @@ export function requestOf(endpoint: Endpoint, skip: Skip): Request {
   if (endpoint.body && ['tcp', 'udp', 'tls'].includes(type)) {
     skip(['body'], 'the check sends no text and requires no answer');
   }
+  const given = withoutVariable(client.timeout, ['client', 'timeout'], skip, 'the timeout is 10s');
+  const parsed = parseDuration(given ?? '0');
   // Gatus ignores a shorter one.
-  const parsed = parseDuration(client.timeout ?? '0');
-  const timeout = parsed.ok && parsed.ms < 1 ? undefined : client.timeout;
-  const timeoutMs = timeout === undefined ? timeoutMsDefault : parsed.ok ? parsed.ms : timeoutMsDefault;
-  if (!parsed.ok && type !== 'http' && type !== 'icmp' && /RESPONSE_TIME/.test(String(endpoint.conditions))) {
-    skip(
-      ['client', 'timeout'],
-      'it is not a fixed duration, and the limit of [RESPONSE_TIME] may replace it',
-    );
-  }
+  const timeout = parsed.ok && parsed.ms < 1 ? undefined : given;
+  const timeoutMs = timeout !== undefined && parsed.ok ? parsed.ms : timeoutMsDefault;
   return { type, host: hostOf(address), timeoutMs, keys: { ...keys, timeout } };
+}
+
+/** For the keys in which `apply` refuses references. Undefined if the value has one; `instead` says what follows from that. */
+export function withoutVariable(
+  value: string | undefined,
+  path: Path,
+  skip: Skip,
+  instead: string,
+): string | undefined {
+  if (!hasVariable(value)) return value;
+  skip(path, `${formatPath(path)} cannot have a variable; ${instead}`);
+  return undefined;
 }
 
 function targetOf(endpoint: Endpoint, skip: Skip): Pick<Request, 'type' | 'keys'> & { address: string } {

@@ -67,7 +67,13 @@ export const endpointSchema = map({
   dns: map({ 'query-name': text, 'query-type': text }),
   ssh: present,
   client: clientSchema,
-  ui: present,
+  ui: map({
+    'hide-url': enabled,
+    'hide-hostname': enabled,
+    'hide-port': enabled,
+    'hide-errors': enabled,
+    'hide-conditions': enabled,
+  }),
 });
 
 export const externalEndpointSchema = map({ ...common, token: present, heartbeat: map({ interval: text }) });

@@ -1,9 +1,15 @@
 /** Gatus replaces `$NAME` and `${NAME}` everywhere in its files, and `$$` with `$`. */
+import { referencesIn } from '../../../proto/schema/applied-rights.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { Untranslatable } from './condition.ts';
 
 /** With the special variables of a shell, which Go replaces too. */
 const variable = /\$(?:\$(?:\{(?:env|file):)?|\{([^}]*)\}|([A-Za-z_]\w*|[\d*#@!?-]))/g;
+
+/** For a result of `withReferences`. */
+export function hasVariable(text: string | undefined): boolean {
+  return referencesIn(text ?? '').length > 0;
+}
 
 /** Writes variables as `${env:NAME}`, and removes keys without a value. Throws `Untranslatable`. */
 export function withReferences(value: unknown): unknown {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { readAppliedFiles } from '../../../../agent/config/definitions/applied-files.ts';
 import { uniqueNames } from '../../../../agent/config/gatus/names.ts';
 import { blocksOf, read } from '../../../docs/documents.ts';
 import { rollcall } from '../../cli/harness.ts';
@@ -62,6 +63,26 @@ suites: []
   expect(parse(out)).toEqual({
     targets: [expect.objectContaining({ name: 'shop', address: 'shop.test', meta: { alerts: 'none' } })],
     cron_jobs: [{ name: 'backup', every: '25h' }],
+  });
+});
+
+test('apply accepts the result of a file with variables in all places', async () => {
+  const text = `alerting: {slack: {default-alert: {failure-threshold: $V}}}
+endpoints:
+  - name: $V
+    group: $V
+    url: https://$V/
+    interval: $V
+    client: {timeout: $V}
+    extra-labels: {a: $V}
+    alerts: [{type: slack, description: $V}]
+    conditions: ["[BODY] == $V"]
+`;
+  const { out, error } = await convert(put('gatus.yaml', text));
+  expect(error).toContain('slack.default-alert.failure-threshold must be a whole number');
+  expect(await readAppliedFiles([put('targets.yaml', out)])).toMatchObject({
+    problems: [],
+    definitions: { targets: [{ name: 'v' }] },
   });
 });
 

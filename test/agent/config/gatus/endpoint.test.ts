@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { translateEndpoint } from '../../../../agent/config/gatus/endpoint.ts';
+import { translateEndpoint, translateExternalEndpoint } from '../../../../agent/config/gatus/endpoint.ts';
 import { assertResponse } from '../../../../checks/types/http-assertion.ts';
 import type { SpecOf } from '../../../../proto/schema/definitions.ts';
 import { define } from '../../../checks/fakes.ts';
@@ -39,7 +39,7 @@ test.each<[conditions: string, healthy: Response[], unhealthy: Response[]]>([
   ['[BODY] == pat(*id=\\"app\\"*)', ['<p id="app">'], ['<p id=app>']],
   ['[BODY] == pat(a*c*e)', ['abcde', 'ace\n'], ['xace', 'acex', 'ae']],
   ['[BODY] != pat(*error*)', ['fine'], ['an error']],
-  ['len([BODY]) > 0', ['a', '[1]'], ['', '[]']],
+  ['len([BODY].length) == 1', ['{"length":[0]}'], ['{"a":1}']],
   ['has([BODY]) == true', ['[]'], ['\n']],
   ['[BODY].status == UP', ['{"status":"UP"}'], ['{"status":"DOWN"}', '{}', 'UP']],
   ['[BODY].a[1].b c == 1', ['{"a":[0,{"b c":1}]}', '{"a":[0,{"b c":"1"}]}'], ['{"a":[{"b c":1}]}']],
@@ -79,10 +79,9 @@ test.each<[object, object]>([
     { tls_skip_verify: true, disable_redirects: true, timeout: '3s', proxy: 'http://proxy:3128' },
   ],
   [{ client: { 'dns-resolver': 'tcp://192.0.2.1:53' } }, { dns_server: '192.0.2.1:53' }],
-  [
-    { url: 'tcp://$DB:5432', interval: '$EVERY' },
-    { tcp: `\${env:DB}:5432`, interval: `\${env:EVERY}` },
-  ],
+  [{ url: 'tcp://$DB:5432' }, { tcp: `\${env:DB}:5432` }],
+  [{ url: 'http://192.0.2.7', conditions: ['[IP] == 192.0.2.7'] }, { id: 'http' }],
+  [{ ui: { 'hide-url': false, badge: {} } }, { http: url }],
   [{ headers: { 'X-Price': '$$5' } }, { header: { 'X-Price': '$5' } }],
   [
     { url: 'tcp://db:5432', conditions: ['[RESPONSE_TIME] < 200'] },
@@ -114,11 +113,35 @@ test.each<[object, object]>([
   expect(translate(endpoint)).toMatchObject({ outcome: 'complete', checks: [check], notes: [] });
 });
 
-test('[IP] becomes a second check', () => {
-  expect(translate({ conditions: ['[IP] == 192.0.2.7'] }).checks).toMatchObject([
-    { id: 'http' },
-    { id: 'address', dns: 'shop.test', dns_type: 'A', dns_expect: ['192.0.2.7'] },
-  ]);
+test.each<[object, string, object]>([
+  [{ interval: '$V' }, 'interval cannot have a variable', { interval: '60s' }],
+  [{ client: { timeout: '$V' } }, 'client.timeout cannot', {}],
+  [{ name: 'a $V' }, 'name cannot', {}],
+  [{ group: '$V' }, 'group cannot', {}],
+  [{ 'extra-labels': { a: '$V', b: 'c' } }, 'extra-labels.a cannot', { labels: { b: 'c' } }],
+  [{ alerts: [{ type: 'slack', description: '$V' }] }, 'description is omitted', {}],
+  [{ alerts: [{ type: '$V' }] }, 'type is "unknown"', {}],
+  ...['url', 'hostname', 'port', 'errors', 'conditions'].map((part): [object, string, object] => [
+    { ui: { [`hide-${part}`]: true } },
+    `ui.hide-${part}`,
+    { http: url },
+  ]),
+])('%j is kept with a warning', (endpoint, note, check) => {
+  expect(translate(endpoint)).toMatchObject({
+    outcome: 'partial',
+    checks: [check],
+    notes: [expect.stringContaining(note)],
+  });
+});
+
+test.each([
+  ['$V', 'cannot have a variable'],
+  ['500ms', 'at least 1s'],
+])('a heartbeat of %s is left out', (interval, reason) => {
+  expect(translateExternalEndpoint({ name: 'a', heartbeat: { interval } })).toMatchObject({
+    keys: null,
+    notes: [{ text: expect.stringContaining(reason) }],
+  });
 });
 
 test.each([
@@ -143,12 +166,16 @@ test.each<[string, object?]>([
   ['[BODY].a < 0.5'],
   ['[BODY].a == 1 || [BODY].b == 1'],
   ['len([BODY]) > 100'],
+  ['len([BODY]) > 0'],
+  ['len([BODY]) == 0'],
+  ['[BODY].length == 1'],
+  ['has([BODY].a.length) == true'],
+  ['[IP] == 127.0.0.1', { url: 'http://localhost' }],
+  ['[IP] == 192.0.2.7', { client: { 'dns-resolver': 'udp://192.0.2.1:53' } }],
   ['[BODY]==OK'],
-  ['[STATUS] == 200', { url: 'tcp://db:1' }],
-  ['[BODY] == +PONG', { url: 'tcp://db:1' }],
-  ['[BODY] == mx.test.', { url: '192.0.2.1', dns: { 'query-name': 'a.test', 'query-type': 'MX' } }],
+  ['[STATUS] == 200', { url: 'tcp://db:1', conditions: ['[CONNECTED] == true', '[STATUS] == 200'] }],
 ])('%s is listed as not translated', (condition, endpoint = {}) => {
-  expect(translate({ conditions: ['[CONNECTED] == true', condition], ...endpoint })).toMatchObject({
+  expect(translate({ conditions: ['[STATUS] == 200', condition], ...endpoint })).toMatchObject({
     outcome: 'partial',
     notes: [expect.stringContaining(`not translated: "${condition}"`)],
   });
@@ -164,6 +191,21 @@ test.each<[object, string]>([
   [{ conditions: ['[STATUS] == 200', '[STATUS] == 204'] }, 'no status'],
   [{ conditions: ['[STATUS] == $CODE'] }, 'variable'],
   [{ conditions: ['[DOMAIN_EXPIRATION] > 720h'] }, 'registration of a domain'],
+  [{ conditions: ['[BODY] == pat(*ready?*)', '[CONNECTED] == true'] }, 'no condition on the status'],
+  [{ conditions: ['[RESPONSE_TIME] < 500', '[BODY].a != null'] }, 'no condition on the status'],
+  [{ conditions: ['[STATUS] > 0', '[BODY].a != null'] }, 'no condition on the status'],
+  [
+    { url: 'tcp://db:1', conditions: ['[CONNECTED] == true', '[BODY] == +PONG'] },
+    'no condition on the status',
+  ],
+  [
+    {
+      url: 'a',
+      dns: { 'query-name': 'a', 'query-type': 'A' },
+      conditions: ['[DNS_RCODE] == NOERROR', 'len([BODY]) == 0'],
+    },
+    'no condition on the status',
+  ],
   [{ conditions: [] }, 'no conditions'],
   [{ conditions: 'a' }, 'conditions must be a list'],
   [
