@@ -121,6 +121,8 @@ function httpKeys(endpoint: Endpoint, skip: Skip): Keys {
   if (/\[RANDOM_STRING_\d+\]/.test(body)) throw new Untranslatable('a body cannot have random text');
   if (client['store-cookies']) skip(['client', 'store-cookies'], 'the check keeps no cookies');
   const header = new Map(Object.entries(endpoint.headers ?? {}));
+  if ([...header.keys()].some((key) => key.includes('$')))
+    throw new Untranslatable('the name of a header cannot have a variable');
   const addDefault = (key: string, value: string) => {
     if (![...header.keys()].some((given) => given.toLowerCase() === key.toLowerCase()))
       header.set(key, value);

@@ -206,6 +206,7 @@ test.each<[object, string]>([
     },
     'no condition on the status',
   ],
+  [{ headers: { $NAME: 'a' } }, 'name of a header'],
   [{ conditions: [] }, 'no conditions'],
   [{ conditions: 'a' }, 'conditions must be a list'],
   [
