@@ -10,6 +10,7 @@ import { hostResolver } from './dns/resolver.ts';
 import { hostFacts } from './host-facts.ts';
 import { hostDialer } from './network/dialer.ts';
 import { hostHttp } from './network/http.ts';
+import { type ProxyFor, proxyFromEnvironment } from './network/http-proxy.ts';
 import { hostHttp2 } from './network/http2.ts';
 import { hostControlGroup } from './process/cgroup.ts';
 import { hostProcesses } from './process/processes.ts';
@@ -26,6 +27,7 @@ export function realCheckHost(
   const processes = hostProcesses();
   const facts = hostFacts(processes);
   const lookup = hostLookup();
+  const proxyFor = proxyFromEnvironment(process.env);
   const sandbox = new Sandbox({
     spawner: hostSpawner(),
     facts,
@@ -44,16 +46,16 @@ export function realCheckHost(
     clock,
     sandbox,
     facts,
-    ...networkClients(lookup),
+    ...networkClients(lookup, proxyFor),
     dockerSocket,
-    restrictedTo: (filter) => networkClients(filtered(lookup, filter)),
+    restrictedTo: (filter) => networkClients(filtered(lookup, filter), proxyFor),
   };
 }
 
 /** Everything with which a check opens a connection. Each gets its addresses from `lookup`. */
-function networkClients(lookup: Lookup) {
+function networkClients(lookup: Lookup, proxyFor: ProxyFor) {
   return {
-    http: hostHttp(lookup),
+    http: hostHttp(lookup, proxyFor),
     http2: hostHttp2(lookup),
     dialer: hostDialer(lookup),
     resolver: hostResolver(undefined, lookup),

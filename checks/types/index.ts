@@ -2,7 +2,7 @@
 
 import type { Dialer, HostFacts, Http2Client, HttpClient, Resolver } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
-import { loadSafely } from '../../proto/open-files.ts';
+import { lazyImport } from '../../proto/lazy-import.ts';
 import type { CheckSpec, CheckTypeName, SpecOf } from '../../proto/schema/definitions.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
 import type { Sandbox } from '../script/sandbox.ts';
@@ -33,38 +33,43 @@ export type AddressFilter = (addresses: readonly string[], port: number | undefi
 /** The agent does not run TTL checks, clients update them. */
 type RunnableName = Exclude<CheckTypeName, 'ttl'>;
 
-type Entry<Name extends RunnableName> = readonly [
-  runClass: RunClass,
-  load: (ports: CheckHost) => Promise<CheckType<SpecOf<Name>>>,
-];
+interface Entry<Spec extends CheckSpec> {
+  readonly runClass: RunClass;
+  create(host: CheckHost): Promise<CheckType<Spec>>;
+}
 
-const entries: { readonly [Name in RunnableName]: Entry<Name> } = {
-  script: ['process', async ({ sandbox }) => (await import('./script.ts')).scriptCheck(sandbox)],
-  docker: [
-    'network',
-    async (ports) => (await import('./docker.ts')).dockerCheck(ports.http, ports.clock, ports.dockerSocket),
-  ],
-  os_service: [
-    'process',
-    async ({ sandbox, clock }) => (await import('./os-service.ts')).osServiceCheck(sandbox, clock),
-  ],
-  http: ['network', async ({ http, clock }) => (await import('./http.ts')).httpCheck(http, clock)],
-  tcp: ['network', async ({ dialer }) => (await import('./tcp.ts')).tcpCheck(dialer)],
-  udp: ['network', async ({ dialer }) => (await import('./udp.ts')).udpCheck(dialer)],
-  grpc: ['network', async ({ http2 }) => (await import('./grpc.ts')).grpcCheck(http2)],
-  h2ping: ['network', async ({ http2 }) => (await import('./h2ping.ts')).h2pingCheck(http2)],
-  dns: ['network', async ({ resolver }) => (await import('./dns.ts')).dnsCheck(resolver)],
-  tls: ['network', async ({ dialer, clock }) => (await import('./tls.ts')).tlsCheck(dialer, clock)],
-  icmp: ['process', async ({ sandbox }) => (await import('./icmp.ts')).icmpCheck(sandbox)],
-  snmp: ['network', async ({ dialer, clock }) => (await import('./snmp.ts')).snmpCheck(dialer, clock)],
-  alias: ['network', async ({ aliases }) => (await import('./alias.ts')).aliasCheck(aliases)],
-  disk: ['host', async ({ facts, clock }) => (await import('./disk.ts')).diskCheck(facts, clock)],
-  memory: ['host', async ({ facts }) => (await import('./memory.ts')).memoryCheck(facts)],
-  load: ['host', async ({ facts }) => (await import('./load.ts')).loadCheck(facts)],
-  process: ['host', async ({ facts }) => (await import('./process.ts')).processCheck(facts)],
-  file_age: ['host', async ({ facts, clock }) => (await import('./file-age.ts')).fileAgeCheck(facts, clock)],
-  clock: ['network', async ({ leaderClock }) => (await import('./clock.ts')).clockCheck(leaderClock)],
-  refused: ['host', async () => refusedCheck],
+/** The module is loaded once, because each applied check creates its own instance of its type. */
+function entry<Module, Spec extends CheckSpec>(
+  runClass: RunClass,
+  load: () => Promise<Module>,
+  create: (module: Module, host: CheckHost) => CheckType<Spec>,
+): Entry<Spec> {
+  const module = lazyImport(load);
+  return { runClass, create: async (host) => create(await module(), host) };
+}
+
+// biome-ignore format: one line for each type
+const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
+  script: entry('process', () => import('./script.ts'), (m, host) => m.scriptCheck(host.sandbox)),
+  docker: entry('network', () => import('./docker.ts'), (m, host) => m.dockerCheck(host.http, host.clock, host.dockerSocket)),
+  os_service: entry('process', () => import('./os-service.ts'), (m, host) => m.osServiceCheck(host.sandbox, host.clock)),
+  http: entry('network', () => import('./http.ts'), (m, host) => m.httpCheck(host.http, host.clock)),
+  tcp: entry('network', () => import('./tcp.ts'), (m, host) => m.tcpCheck(host.dialer)),
+  udp: entry('network', () => import('./udp.ts'), (m, host) => m.udpCheck(host.dialer)),
+  grpc: entry('network', () => import('./grpc.ts'), (m, host) => m.grpcCheck(host.http2)),
+  h2ping: entry('network', () => import('./h2ping.ts'), (m, host) => m.h2pingCheck(host.http2)),
+  dns: entry('network', () => import('./dns.ts'), (m, host) => m.dnsCheck(host.resolver)),
+  tls: entry('network', () => import('./tls.ts'), (m, host) => m.tlsCheck(host.dialer, host.clock)),
+  icmp: entry('process', () => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox)),
+  snmp: entry('network', () => import('./snmp.ts'), (m, host) => m.snmpCheck(host.dialer, host.clock)),
+  alias: entry('network', () => import('./alias.ts'), (m, host) => m.aliasCheck(host.aliases)),
+  disk: entry('host', () => import('./disk.ts'), (m, host) => m.diskCheck(host.facts, host.clock)),
+  memory: entry('host', () => import('./memory.ts'), (m, host) => m.memoryCheck(host.facts)),
+  load: entry('host', () => import('./load.ts'), (m, host) => m.loadCheck(host.facts)),
+  process: entry('host', () => import('./process.ts'), (m, host) => m.processCheck(host.facts)),
+  file_age: entry('host', () => import('./file-age.ts'), (m, host) => m.fileAgeCheck(host.facts, host.clock)),
+  clock: entry('network', () => import('./clock.ts'), (m, host) => m.clockCheck(host.leaderClock)),
+  refused: { runClass: 'host', create: async () => refusedCheck },
 };
 
 /** False for a type that only a newer version has. */
@@ -75,13 +80,13 @@ export function isKnownType(name: string): boolean {
 export function checkTypes(ports: CheckHost): CheckTypes {
   const cache = new Map<CheckTypeName, Promise<CheckType<CheckSpec>>>();
   return {
-    classOf: (name) => (name === 'ttl' ? 'host' : entries[name][0]),
+    classOf: (name) => (name === 'ttl' ? 'host' : entries[name].runClass),
     load(name) {
       if (name === 'ttl') return Promise.reject(new Error('the agent does not run TTL checks'));
       const cached = cache.get(name);
       if (cached !== undefined) return cached;
       // Each entry takes the spec of its own check type, which the type of the whole table cannot express.
-      const loading = loadSafely(() => entries[name][1](ports) as Promise<CheckType<CheckSpec>>);
+      const loading = entries[name].create(ports) as Promise<CheckType<CheckSpec>>;
       cache.set(name, loading);
       // The next run tries again after an error.
       loading.catch(() => cache.delete(name));
