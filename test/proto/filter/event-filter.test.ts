@@ -37,7 +37,7 @@ test('no condition selects all events, and several conditions must all match', (
 test('kinds may end with .*, and an unknown kind is an error', () => {
   expect(select({ kinds: ['node.*'] })).toEqual([failed]);
   expect(() => select({ kinds: ['node.exploded'] })).toThrow(
-    /"node.exploded" is not an event kind; valid kinds are node.joined/,
+    /"node.exploded" is not an event kind; valid kinds are .*node.joined/,
   );
 });
 
