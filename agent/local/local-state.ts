@@ -126,7 +126,17 @@ export class LocalState {
     const serviceName = this.#services.get(check.serviceId)?.name ?? '';
     const owner = check.serviceId === '' ? {} : { service: { id: check.serviceId, name: serviceName } };
     const restart = sinceRestartMs !== undefined && { sinceRestartMs };
-    this.#record({ kind: 'check.status', check: id, ...owner, status, output, cause, ...restart });
+    const defined = Object.keys(check.definition).length > 0 && { definition: check.definition };
+    this.#record({
+      kind: 'check.status',
+      check: id,
+      ...owner,
+      ...defined,
+      status,
+      output,
+      cause,
+      ...restart,
+    });
     const observedAtMs = this.#ports.wallMs();
     const change = { check, serviceName, from: before.status, to: status, output, cause, observedAtMs };
     for (const listener of this.#statusListeners) listener(change);

@@ -22,6 +22,8 @@ export const journalRecord = z.discriminatedUnion('kind', [
     check: z.string(),
     /** Missing for a check of the node. The catalog may have lost the check, and access rules need its service. */
     service: z.object({ id: z.string(), name: z.string() }).optional(),
+    /** Missing if it is empty. A row that is created again needs its labels, dependencies and start period to be notified as defined. */
+    definition: ownCheck.shape.definition.optional(),
     status: checkStatus,
     output: z.string(),
     cause: z.enum(['check', 'ttl', 'stale', 'operator']),

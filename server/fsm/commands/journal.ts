@@ -193,7 +193,7 @@ function applyStatus(
     output,
     serviceId: record.service?.id ?? '',
     type: '',
-    definition: {},
+    definition: record.definition ?? {},
   });
   const input = { ...found, serviceName: record.service?.name ?? '' };
   if (keepsRows(change, node)) putCheck(change, input, marks, 'ofStatus');

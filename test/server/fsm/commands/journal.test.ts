@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { LocalState } from '../../../../agent/local/local-state.ts';
+import type { JournalRecord } from '../../../../proto/schema/journal.ts';
 import { checkOf, FsmHarness, put, serviceOf, startMs, turned } from '../../fsm-harness.ts';
 
 test('each journal record is applied once', () => {
@@ -174,6 +176,27 @@ test('the event of a check that the catalog has lost still names its service', (
   const record = { ...turned(1, 'http', 'critical'), service: { id: 'shop-1', name: 'shop' } };
   harness.journal('web-1', [record as ReturnType<typeof turned>]);
   expect(harness.events.at(-1)).toMatchObject({ Check: 'http', Service: 'shop-1', ServiceName: 'shop' });
+});
+
+test('a check that fails right after its agent returns keeps its labels and start period (system seed 25)', () => {
+  const harness = new FsmHarness();
+  const definition = { StartPeriodMs: 0, Labels: { team: 'shop' } };
+  const records: JournalRecord[] = [];
+  const agent = new LocalState({
+    wallMs: () => startMs,
+    record: (draft) => void records.push({ ...draft, revision: records.length + 1 }),
+  });
+  agent.putCheck({ ...checkOf('http'), status: 'passing', definition });
+  harness.journal('web-1', records);
+  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+  harness.alive('web-1');
+
+  agent.changeStatus('http', 'critical', 'refused', 'check');
+  harness.journal('web-1', records);
+  expect(harness.fsm.state.problems.get('web-1')?.get('http')).toMatchObject({
+    subject: { labels: { team: 'shop' } },
+    start: { periodMs: 0 },
+  });
 });
 
 test.each(['_node_maintenance', '_agent_sync'])('a status change does not create the check %s', (id) => {
