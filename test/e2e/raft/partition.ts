@@ -23,7 +23,7 @@ interface Host {
 
 /** One connection through the proxy. */
 interface Flow {
-  readonly from: Host | null;
+  readonly from: Host;
   readonly to: Host;
   readonly client: Socket;
   /** Null until both directions are open. */
@@ -116,8 +116,8 @@ export class Partition {
     return host;
   }
 
-  #isOpen(from: Host | null, to: Host | null): boolean {
-    return from === null || to === null || !this.#cuts.has(`${from.name}>${to.name}`);
+  #isOpen(from: Host, to: Host): boolean {
+    return !this.#cuts.has(`${from.name}>${to.name}`);
   }
 
   /** Sends from the proxy address of the sender, so that the receiver can respond. */
@@ -129,9 +129,11 @@ export class Partition {
   async #accept(client: Socket, to: Host, port: number): Promise<void> {
     client.on('error', () => {});
     let from: Host | null = null;
-    // While other connections open and close, a read of `/proc/net/tcp` can miss a line. No partition would cut that connection.
+    // While other connections open and close, a read of `/proc/net/tcp` can miss a line.
     for (let tries = 0; from === null && tries < 3; tries++) from = await this.#ownerOf(client);
-    if (client.destroyed) return;
+    // No partition would cut a connection without an owner. The agent connects again.
+    if (from === null) client.destroy();
+    if (from === null || client.destroyed) return;
     const flow: Flow = { from, to, client, upstream: null, isOver: false };
     this.#flows.add(flow);
     client.on('data', (bytes) => flow.upstream?.write(bytes));
@@ -174,14 +176,14 @@ export class Partition {
   }
 
   /** Finds the host whose process opened the connection, in `/proc`. */
-  async #ownerOf({ remotePort, localPort }: Socket): Promise<Host | null> {
+  async #ownerOf(client: Socket): Promise<Host | null> {
     const table = await readFile('/proc/net/tcp', 'utf8');
-    const ends = [remotePort, localPort].map(
-      (port = 0) => `:${port.toString(16).toUpperCase().padStart(4, '0')} `,
-    );
-    const line = table
-      .split('\n')
-      .find((each) => each.includes(`${ends[0]}`) && each.indexOf(ends[0]!) < each.indexOf(ends[1]!));
+    // The kernel uses one source port for connections to several addresses, so the ports alone do not identify a connection.
+    const ends = [
+      procAddress(client.remoteAddress, client.remotePort),
+      procAddress(client.localAddress, client.localPort),
+    ].join(' ');
+    const line = table.split('\n').find((each) => each.includes(ends));
     const inode = line?.trim().split(/\s+/)[9];
     if (inode === undefined) return null;
     for (const host of this.#hosts) {
@@ -189,6 +191,12 @@ export class Partition {
     }
     return null;
   }
+}
+
+/** An IPv4 address and a port as `/proc/net/tcp` has them on a little-endian machine. */
+function procAddress(address = '', port = 0): string {
+  const bytes = Buffer.from(address.split('.').map(Number).reverse());
+  return `${bytes.toString('hex')}:${port.toString(16).padStart(4, '0')}`.toUpperCase();
 }
 
 async function holds(pid: number, target: string): Promise<boolean> {
