@@ -11,6 +11,7 @@ const errors = {
   CONNECTION_LOST: { status: 500, text: 'rpc error: connection lost' },
   CANNOT_WRITE: { status: 500, text: 'this server cannot write to its disk' },
   TOO_LARGE: { status: 413, text: 'Request body too large' },
+  STORE_FULL: { status: 507, text: 'the key/value store is full' },
   BUSY: { status: 503, text: 'too many requests are waiting' },
   /** Reads have waited too long for time or memory. Writes are not affected. */
   TOO_MANY_READS: { status: 429, text: 'too many large reads are waiting: try again later' },

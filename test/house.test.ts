@@ -29,8 +29,8 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^agent\/gossip\//, /^(agent\/gossip|proto)\//],
   [/^server\/raft\//, /^(server\/raft|proto)\//],
   [
-    /^server\/(fsm|catalog|problems|availability)\//,
-    /^(server\/(fsm|catalog|problems|availability)|proto)\//,
+    /^server\/(fsm|catalog|problems|availability|kv)\//,
+    /^(server\/(fsm|catalog|problems|availability|kv)|proto)\//,
   ],
   [/^server\//, /^(server|proto)\//],
   [/^agent\/(config|sync)\//, /^(agent\/(?!cli\/|local\/)|checks\/|proto\/)/],
@@ -49,6 +49,7 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   'dns-packet': /^agent\/dns\//,
   'net-snmp': /^checks\/snmp\//,
   nodemailer: /^server\/notify\/receivers\//,
+  'sorted-btree': /^server\/kv\//,
   ws: /^agent\/http\//,
 };
 

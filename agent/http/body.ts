@@ -15,17 +15,31 @@ export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
 }
 
-export function readBody(request: IncomingMessage, bytesMax = bodyBytesMax): Promise<Buffer> | Buffer {
+/**
+ * Rejects with TOO_LARGE, and still reads the rest, so that a client that is sending gets the response. `closes`: the connection is closed
+ * after the response, which would reset it; then it rejects only at the end of the body.
+ */
+export function readBody(
+  request: IncomingMessage,
+  bytesMax = bodyBytesMax,
+  closes = false,
+): Promise<Buffer> | Buffer {
   if (!hasBody(request)) return noBody;
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let length = 0;
+    const refuse = () => {
+      const size = request.headers['content-length'] ?? `at least ${length}`;
+      reject(
+        new ExpectedError('TOO_LARGE', `Request body(${size} bytes) too large, max size: ${bytesMax} bytes`),
+      );
+    };
     request.on('data', (chunk: Buffer) => {
       length += chunk.length;
       if (length <= bytesMax) chunks.push(chunk);
-      else reject(new ExpectedError('TOO_LARGE', `Request body too large, max size: ${bytesMax} bytes`));
+      else if (!closes && length - chunk.length <= bytesMax) refuse();
     });
-    request.once('end', () => resolve(Buffer.concat(chunks)));
+    request.once('end', () => (length <= bytesMax ? resolve(Buffer.concat(chunks)) : refuse()));
     request.once('error', () => reject(new ExpectedError('CONNECTION_LOST')));
   });
 }

@@ -96,12 +96,11 @@ export class RequestHandler {
     if (denied !== null) return text(403, denied);
     const streams = route?.streams ?? false;
     watchBody(request, streams);
-    const body = streams ? noBody : await readBody(request);
+    const body = streams ? noBody : await readBody(request, route?.bodyBytesMax, !response.shouldKeepAlive);
     if (this.burst.ended !== null) await this.burst.ended;
-    if (methods === undefined) {
-      if (!rawPath.includes('//')) return { status: 404, headers: {} };
-      return { status: 301, headers: { Location: rawPath.replaceAll(/\/{2,}/g, '/') + search } };
-    }
+    const cleanPath = methods === undefined || route?.cleansPath ? cleaned(rawPath) : rawPath;
+    if (cleanPath !== rawPath) return { status: 301, headers: { Location: cleanPath + search } };
+    if (methods === undefined) return { status: 404, headers: {} };
     if (route === undefined) {
       const allow = { Allow: ['OPTIONS', ...methods.keys()].join(',') };
       return method === 'OPTIONS' ? empty(allow) : text(405, `method ${method} not allowed`, allow);
@@ -128,6 +127,11 @@ export class RequestHandler {
     authorize(needed, request, context);
     return handler(request, forClient(context, request));
   }
+}
+
+/** As Consul's router: without repeated slashes, also encoded ones. */
+function cleaned(rawPath: string): string {
+  return rawPath === '/v1/kv' ? '/v1/kv/' : rawPath.replace(/(?:\/|%2F){2,}/gi, '/');
 }
 
 function errorResponse({ code, status, message }: ExpectedError): ApiResponse {

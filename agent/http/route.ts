@@ -1,6 +1,8 @@
 /** Which function handles which method and path. */
+
 import type { Permission } from '../../proto/acl/permission.ts';
 import { loadSafely } from '../../proto/open-files.ts';
+import type { TableReader } from '../reads/table-reader.ts';
 import type { CatalogReader } from './consul/blocking-query.ts';
 import type { HttpContext } from './context.ts';
 import type { EventFanOut } from './events/event-fan-out.ts';
@@ -11,6 +13,7 @@ import type { ApiResponse } from './response.ts';
 /** What handlers work with: the agent, and what all requests share. */
 export interface RouteContext extends HttpContext {
   readonly catalog: CatalogReader;
+  readonly readers: { readonly kv: TableReader<'kv'>; readonly session: TableReader<'session'> };
   /** The feed of events that the subscribers with this token share. */
   fanOutOf(token: string | undefined): EventFanOut;
   /** Has the rights of this agent, whereas `rpc` has those of the client. */
@@ -41,6 +44,10 @@ export interface Route<Body = unknown> {
   readonly handler: Handler<Body>;
   /** The handler reads the body itself (`ApiRequest.stream`), of any size. */
   readonly streams?: boolean;
+  /** A larger body is refused with status 413. Default: 1 MiB. */
+  readonly bodyBytesMax?: number;
+  /** A path with `//` is redirected, as Consul does. Default: the parameter may have it. */
+  readonly cleansPath?: boolean;
   /** The handler verifies a signature, which other sites cannot make, so the origin of the request is not checked. */
   readonly signed?: boolean;
   /** Served under every host name: it is public, or its path has a secret. */

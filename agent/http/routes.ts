@@ -19,6 +19,7 @@ import { metricRoutes } from './consul/metrics.ts';
 import { monitorRoutes } from './consul/monitor.ts';
 import { operatorRoutes } from './consul/operator.ts';
 import { queryRoutes } from './consul/serf-query.ts';
+import { sessionRoutes } from './consul/session.ts';
 import { snapshotRoutes } from './consul/snapshot.ts';
 import { statusRoutes } from './consul/status.ts';
 import { joinTokenRoutes } from './enrollment/join-tokens.ts';
@@ -73,6 +74,7 @@ export const allRoutes = {
   ...keyringRoutes,
   ...metricRoutes,
   ...kvRoutes,
+  ...sessionRoutes,
   ...monitorRoutes,
   ...silenceRoutes,
   ...ackRoutes,

@@ -1,10 +1,12 @@
 /** Opens the port of the HTTP API, sets its limits, and passes requests to the routes. */
+
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Endpoint } from '../../proto/host.ts';
 import { openFilesMax } from '../../proto/open-files.ts';
+import { TableReader } from '../reads/table-reader.ts';
 import { limitConnections } from './access/blocked-requests.ts';
 import { ActiveRequests } from './active-requests.ts';
 import { CatalogReader } from './consul/blocking-query.ts';
@@ -47,6 +49,7 @@ export async function startHttp(
   const context = {
     ...httpContext,
     catalog: new CatalogReader(httpContext),
+    readers: { kv: new TableReader('kv', httpContext), session: new TableReader('session', httpContext) },
     fanOutOf: fanOutsByToken(rpc, clock),
     agentRpc: rpc,
   };

@@ -8,7 +8,7 @@ import { type ReadTable, readRights } from '../../proto/acl/read-rights.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { ReadAnswer, ReadOptions, ReadVersion, Rpc, RpcCalls } from '../../proto/rpc.ts';
+import type { IndexChange, ReadAnswer, ReadOptions, ReadVersion, Rpc, RpcCalls } from '../../proto/rpc.ts';
 import { withToken } from '../acl/with-token.ts';
 import { catalogRows } from './catalog-rows.ts';
 import { IndexStreams } from './index-streams.ts';
@@ -26,11 +26,12 @@ type Types = {
     ? { query: Q; rows: R }
     : never;
 };
-type Query<Table extends ReadTable> = Types[Table]['query'] & Types[ReadTable]['query'];
-type Rows<Table extends ReadTable> = Types[Table]['rows'] & Types[ReadTable]['rows'];
-type Answer<Table extends ReadTable> = ReadAnswer<Rows<Table>>;
+export type Query<Table extends ReadTable> = Types[Table]['query'] & Types[ReadTable]['query'];
+type Rows<Table extends ReadTable> = Types[Table]['rows'] & object;
+export type Answer<Table extends ReadTable> = ReadAnswer<Rows<Table>>;
 
-const rowFormats: { [Table in ReadTable]: RowFormat<Rows<Table>> } = { catalog: catalogRows };
+/** The tables whose servers can send only the changes of a result. */
+const rowFormats: { [Table in ReadTable]?: RowFormat<Rows<Table>> } = { catalog: catalogRows };
 
 export interface ReadClient {
   /** Secret of its token; undefined while access control is off. */
@@ -65,7 +66,7 @@ export class TableReader<Table extends ReadTable> {
   readonly #table: ReadTable;
   readonly #host: TableReaderHost;
   readonly #streams: IndexStreams<Query<Table>, Rows<Table>>;
-  readonly #views: Views<Rows<Table>>;
+  readonly #views: Views<Rows<Table>> | undefined;
   /** Queries of this turn of the event loop; they are sent at its end. */
   #turn: { readonly end: Promise<void>; readonly calls: Map<string, SharedCall<Table>> } | null = null;
 
@@ -79,7 +80,8 @@ export class TableReader<Table extends ReadTable> {
       leaderVersions: (queries) =>
         currentVersions(withToken(host.rpc, ''), table, queries, { mode: 'default', maxStaleMs: null }),
     });
-    this.#views = new Views(host.clock, rowFormats[table]);
+    const format = rowFormats[table];
+    this.#views = format && new Views(host.clock, format);
   }
 
   /** Rejects with the error of the servers, such as NO_LEADER or TOKEN_UNKNOWN. `earlier` is a result of the same query. */
@@ -128,7 +130,9 @@ export class TableReader<Table extends ReadTable> {
       const isFresh = sent?.knownLeader && options.mode !== 'consistent' && options.maxStaleMs === null;
       const key = keyOf(this.#groupOf(client, query), query, options);
       const isUsable = isFresh && this.#isFor(client, query, sent);
-      const updated = isUsable ? await this.#views.update(key, answer, sent) : undefined;
+      const updated = isUsable
+        ? await (this.#views ? this.#views.update(key, answer, sent) : sent)
+        : undefined;
       answer = updated ?? (await this.query(client, query, options, answer));
     }
   }
@@ -145,7 +149,10 @@ export class TableReader<Table extends ReadTable> {
 
   #waitForChange(client: ReadClient, query: Query<Table>, after: number, waitMs: number) {
     const rpc = withToken(this.#host.rpc, client.token);
-    const open = (signal: AbortSignal) => rpc.stream(`${this.#table}.indexes`, { query, after }, { signal });
+    const open = (signal: AbortSignal) =>
+      rpc.stream(`${this.#table}.indexes`, { query, after } as never, { signal }) as AsyncIterable<
+        IndexChange<Rows<Table>>
+      >;
     const key = JSON.stringify(query) + this.#groupOf(client, query);
     return this.#streams.waitForChange(key, query, open, after, waitMs, client.signal);
   }
@@ -164,10 +171,12 @@ export class TableReader<Table extends ReadTable> {
     if (call === undefined) {
       const rpc = withToken(this.#host.rpc, token);
       const send = (have: ReadVersion | undefined) =>
-        rpc.call(`${this.#table}.query`, { query, mode, maxStaleMs, have });
+        rpc.call(`${this.#table}.query`, { query, mode, maxStaleMs, have } as never) as Promise<
+          Answer<Table>
+        >;
       call = {
         token,
-        answer: turn.end.then(() => this.#views.read(key, send, earlier)),
+        answer: turn.end.then(() => this.#views?.read(key, send, earlier) ?? send(undefined)),
       };
       turn.calls.set(key, call);
     }

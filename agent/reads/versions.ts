@@ -13,16 +13,20 @@ type CurrentVersion = ReadVersion & Pick<ReadMetadata, 'knownLeader' | 'lastCont
 export async function currentVersions(
   rpc: Rpc,
   table: ReadTable,
-  queries: ParamsOf<`${ReadTable}.versions`>['queries'],
+  queries: ReadonlyArray<ParamsOf<`${ReadTable}.query`>['query']>,
   options: ReadOptions,
 ): Promise<CurrentVersion[]> {
   const found: CurrentVersion[] = [];
   try {
     for (let at = 0; at < queries.length; at += queriesPerCall) {
       const params = { queries: queries.slice(at, at + queriesPerCall), ...options };
-      const { versions, epoch, knownLeader, lastContactMs } = await rpc.call(`${table}.versions`, params, {
-        timeoutMs,
-      });
+      const { versions, epoch, knownLeader, lastContactMs } = await rpc.call(
+        `${table}.versions`,
+        params as never,
+        {
+          timeoutMs,
+        },
+      );
       for (const [index, rights] of versions)
         found.push({ index, rights, epoch, knownLeader, lastContactMs });
     }

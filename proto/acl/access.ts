@@ -34,12 +34,17 @@ export class Access {
     return this.#authorizer === null || this.#authorizer.allowsAll(permission);
   }
 
+  /** Whether no name that begins with `prefix` is excepted. */
+  allowsPrefix(permission: Permission, prefix: string): boolean {
+    return this.#authorizer === null || this.#authorizer.allowsPrefix(permission, prefix);
+  }
+
   /** Whether it is allowed for at least one name. */
   allowsAny(permission: Permission): boolean {
     return this.#authorizer === null || this.#authorizer.allowsAny(permission);
   }
 
-  /** Nothing in the catalog or the event log is hidden from it. */
+  /** Nothing about nodes, services and checks is hidden from it. */
   get readsAll(): boolean {
     return this.allowsAll('node:read') && this.allowsAll('service:read');
   }

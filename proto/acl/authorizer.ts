@@ -48,6 +48,11 @@ export class Authorizer {
     return !this.#decisions(permission).has(false);
   }
 
+  /** Whether no name that begins with `prefix` is excepted. */
+  allowsPrefix(permission: Permission, prefix: string): boolean {
+    return !this.#decisionsBelow(permission, prefix).has(false);
+  }
+
   /** Whether it is allowed for at least one name. */
   allowsAny(permission: Permission): boolean {
     return this.#decisions(permission).has(true);
@@ -57,16 +62,23 @@ export class Authorizer {
   #decisions(permission: Permission): ReadonlySet<boolean> {
     const known = this.#decided.get(permission);
     if (known !== undefined) return known;
-    const [resource, wanted] = permission.split(':') as [Resource, 'read' | 'write'];
-    if (unnamedResources.has(resource)) return new Set([this.allows(permission, '')]);
-    const prefixes = this.#prefixes.get(resource) ?? [];
-    const exact = [...this.#exact].filter(([key]) => key.startsWith(keyOf(resource, '')));
-    const decisions = new Set(
-      [...exact, ...prefixes].map(([, found]) => this.#grants(found, resource, wanted)),
-    );
-    if (!prefixes.some(([prefix]) => prefix === '')) decisions.add(this.#grants(undefined, resource, wanted));
+    const decisions = this.#decisionsBelow(permission, '');
     this.#decided.set(permission, decisions);
     return decisions;
+  }
+
+  /** The same for the names that begin with `prefix`. */
+  #decisionsBelow(permission: Permission, prefix: string): ReadonlySet<boolean> {
+    const [resource, wanted] = permission.split(':') as [Resource, 'read' | 'write'];
+    if (unnamedResources.has(resource)) return new Set([this.allows(permission, '')]);
+    const start = nameFor(resource, prefix);
+    const prefixes = this.#prefixes.get(resource) ?? [];
+    const below = [
+      ...[...this.#exact].filter(([key]) => key.startsWith(keyOf(resource, start))),
+      ...prefixes.filter(([name]) => name.startsWith(start)),
+    ];
+    const above = prefixes.find(([name]) => start.startsWith(name));
+    return new Set([...below, above].map((rule) => this.#grants(rule?.[1], resource, wanted)));
   }
 
   /** `found` is undefined if no rule applies. */

@@ -5,6 +5,8 @@ import type { Permission } from './permission.ts';
 /** The tables with blocking queries, and the permissions by which their rows are filtered. */
 const permissions = {
   catalog: ['node:read', 'service:read'],
+  kv: ['key:read'],
+  session: ['session:read'],
 } as const satisfies Record<string, readonly Permission[]>;
 
 export type ReadTable = keyof typeof permissions;

@@ -29,6 +29,7 @@ export const eventKinds = [
   'outage.ended',
   'incident.acknowledged',
   'definitions.applied',
+  'session.ended',
   'journal.lost',
   'leader.elected',
   'server.added',

@@ -56,9 +56,14 @@ export class Indexes {
     this.#indexes.delete(oldest);
   }
 
-  /** Queries that read this topic now read another one. */
+  /** Queries that read this topic look for their index again: they now read another topic, or their table has its own indexes. */
   wake(topic: string): void {
     this.#changed.add(topic);
+  }
+
+  /** As `wake`, for all topics. */
+  wakeAll(): void {
+    this.#allChanged = true;
   }
 
   /** The whole catalog was replaced by this entry. */

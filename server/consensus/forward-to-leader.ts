@@ -41,6 +41,7 @@ const meaning: Readonly<Record<ErrorCode, 'notWritten' | 'unknown' | 'rejected' 
   NO_SERVERS: 'final',
   TOO_MANY_READS: 'final',
   TOO_LARGE: 'final',
+  STORE_FULL: 'final',
   BAD_REQUEST: 'final',
   PERMISSION_DENIED: 'final',
   TOKEN_UNKNOWN: 'final',

@@ -3,9 +3,11 @@
  * place; commands can be applied while the records are written. Records are sorted, so two servers at the same index write the
  * same bytes.
  */
+
 import { assert } from '../../proto/assert.ts';
 import { decode, encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
+import { estimateBytes } from '../../proto/slices/size.ts';
 import { checkLevel } from './command-level.ts';
 import type { EventCount, StateHead, StateRecord } from './core-state.ts';
 import { emptyState, type State, tables } from './state.ts';
@@ -52,8 +54,10 @@ export function* encodeState(view: StateView): Generator<Uint8Array, void, undef
 }
 
 function* encodeRecords(records: readonly StateRecord[]): Generator<Uint8Array, void, undefined> {
-  const bytes = encode(records);
-  if (bytes.length <= pieceBytesMax || records.length === 1) {
+  // Large values of keys would exceed the limit of the encoder.
+  const mayFit = records.length === 1 || estimateBytes(records, pieceBytesMax) <= pieceBytesMax;
+  const bytes = mayFit ? encode(records) : null;
+  if (bytes !== null && (bytes.length <= pieceBytesMax || records.length === 1)) {
     yield bytes;
     return;
   }

@@ -30,6 +30,8 @@ export interface LeaderContext {
   /** Highest command level that this server supports. */
   readonly commandLevel: number;
   readonly retention: Partial<RetentionLimits>;
+  /** Size limit of the key/value store in bytes. */
+  readonly storeBytesMax: number;
   /** `acl.tokens.initial_management`; null if it is not set. */
   readonly initialManagement: string | null;
   /** Only on the server where `rollcall init` ran. */

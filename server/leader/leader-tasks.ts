@@ -7,6 +7,7 @@ import { setMaxListeners } from 'node:events';
 import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import { storeBytesDefault } from '../../proto/schema/kv.ts';
 import { watchCronJobs } from '../applied/cron-jobs.ts';
 import type { Consensus } from '../consensus/consensus.ts';
 import { transferLeadership } from '../consensus/transfer-leadership.ts';
@@ -27,11 +28,14 @@ import { createLinkKey } from './link-key.ts';
 import { watchOutages } from './outage-watch.ts';
 import { raiseCommandLevel } from './raise-command-level.ts';
 import { trimEvents } from './retention.ts';
+import { SessionExpiry } from './session-expiry.ts';
 
 export interface LeaderTasksLimits {
   readonly liveness?: Partial<LivenessLimits>;
   readonly autopilot?: Partial<AutopilotLimits>;
   readonly retention?: Partial<RetentionLimits>;
+  /** Size limit of the key/value store in bytes. Default 256 MiB. */
+  readonly storeBytesMax?: number;
   /** Null or missing: access control is off. */
   readonly acl?: ServerAclConfig | null;
 }
@@ -81,8 +85,10 @@ export class LeaderTasks {
   readonly autopilot: Autopilot;
   readonly cursors: CursorLeases;
   readonly notify: NotifyTask;
-  /** Null until this server leads and has applied all entries of earlier leaders. */
+  readonly storeBytesMax: number;
+  /** These two are null until this server leads and has applied all entries of earlier leaders. */
   targets: TargetMonitor | null = null;
+  sessions: SessionExpiry | null = null;
   readonly #options: LeaderTasksOptions;
   readonly #leader: LeaderContext;
   readonly #livenessContext: LivenessContext;
@@ -98,8 +104,10 @@ export class LeaderTasks {
 
   constructor(options: LeaderTasksOptions, limits: LeaderTasksLimits) {
     const { raftNode, fsm, identity, events } = options.consensus;
+    this.storeBytesMax = limits.storeBytesMax ?? storeBytesDefault;
     const leader: LeaderContext = {
       ...options,
+      storeBytesMax: this.storeBytesMax,
       events,
       retention: limits.retention ?? {},
       initialManagement: limits.acl?.initialManagement ?? null,
@@ -176,6 +184,7 @@ export class LeaderTasks {
     this.#leading = null;
     this.#liveness = null;
     this.targets = null;
+    this.sessions = null;
   }
 
   /** Starts the tasks after this server has applied all entries of earlier leaders. */
@@ -188,6 +197,7 @@ export class LeaderTasks {
       const lostMs = Math.round(this.#leaderLostMs ?? Math.max(this.#savedLeaderMs, state().events.timeMs));
       this.#liveness = new Liveness(this.#livenessContext, signal);
       this.targets = new TargetMonitor(this.#leader, signal);
+      this.sessions = new SessionExpiry(this.#leader, signal);
       const { agentWatch, autopilot, cursors, notify } = this;
       for (const task of [agentWatch, autopilot, cursors]) task.start(signal);
       notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));

@@ -12,6 +12,7 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
     delivery: `Delivery to ${subject}`,
     notify: 'Notifications',
     config: 'Configuration of notifications',
+    store: 'Size of the key/value store',
   };
   return { node, service: '', check: `_server_${kind}`, name: names[kind] };
 }

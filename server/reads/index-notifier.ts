@@ -8,10 +8,19 @@ import { indexOf, type Read } from './read.ts';
 /** Further changes within this time are reported together. */
 const gatherMs = 10;
 
+const prefixMark = '*';
+
+/** Stands for all topics that begin with this text. */
+export function prefixTopic(prefix: string): string {
+  return prefixMark + prefix;
+}
+
 export class IndexNotifier {
   readonly #clock: Clock;
   readonly #state: () => State;
   readonly #waiting = new Map<string, Set<() => void>>();
+  /** How many of the topics in `#waiting` are a prefix of each length. */
+  readonly #prefixLengths = new Map<number, number>();
 
   /** `state` returns the current one: an installed snapshot replaces it. */
   constructor(clock: Clock, state: () => State) {
@@ -25,13 +34,29 @@ export class IndexNotifier {
     if (this.#waiting.size === 0) return;
     const topics = changed === 'all' ? [...this.#waiting.keys()] : changed;
     for (const topic of topics) {
-      for (const wake of [...(this.#waiting.get(topic) ?? [])]) wake();
+      this.#wake(topic);
+      for (const length of this.#prefixLengths.keys()) {
+        if (length <= topic.length) this.#wake(prefixTopic(topic.slice(0, length)));
+      }
     }
+  }
+
+  #wake(topic: string): void {
+    const waiting = this.#waiting.get(topic);
+    if (waiting !== undefined) for (const wake of [...waiting]) wake();
+  }
+
+  #countPrefix(topic: string, step: 1 | -1): void {
+    if (!topic.startsWith(prefixMark)) return;
+    const length = topic.length - prefixMark.length;
+    const count = (this.#prefixLengths.get(length) ?? 0) + step;
+    if (count === 0) this.#prefixLengths.delete(length);
+    else this.#prefixLengths.set(length, count);
   }
 
   /** Returns the index of the result each time it has risen above `after`, until `signal` aborts. */
   async *indexes<Query>(
-    read: Pick<Read<Query, unknown>, 'topics'>,
+    read: Pick<Read<Query, unknown>, 'topics' | 'index'>,
     query: Query,
     after: number,
     signal: AbortSignal,
@@ -56,12 +81,13 @@ export class IndexNotifier {
         for (const topic of topics) {
           const waiting = this.#waiting.get(topic);
           waiting?.delete(wake);
-          if (waiting?.size === 0) this.#waiting.delete(topic);
+          if (waiting?.size === 0 && this.#waiting.delete(topic)) this.#countPrefix(topic, -1);
         }
         resolve();
       };
       for (const topic of topics) {
         const waiting = this.#waiting.get(topic) ?? new Set();
+        if (waiting.size === 0) this.#countPrefix(topic, 1);
         this.#waiting.set(topic, waiting.add(wake));
       }
       signal.addEventListener('abort', wake, { once: true });

@@ -10,6 +10,8 @@ export interface Read<Query, Rows> {
   readonly table: ReadTable;
   /** The result changes only when one of these topics does: `tableTopic(name)`, or finer ones (`Indexes`). */
   topics(state: State, query: Query): readonly string[];
+  /** For a table that keeps its own indexes, and only wakes its topics. Default: the highest index of the topics. */
+  index?(state: State, query: Query): number;
   /** May return more than `filter` and `select` keep. Which readable rows it returns must not depend on rows that `access` hides. */
   rows(state: State, query: Query, access: Access): Rows;
   /** Leaves out what the token may not read. It gets no state, so that it also works for a part of a result. */
@@ -37,10 +39,11 @@ export interface Read<Query, Rows> {
 
 /** Index of the last change of the result, at least 1. */
 export function indexOf<Query>(
-  read: Pick<Read<Query, unknown>, 'topics'>,
+  read: Pick<Read<Query, unknown>, 'topics' | 'index'>,
   state: State,
   query: Query,
 ): number {
+  if (read.index !== undefined) return Math.max(1, read.index(state, query));
   const { indexes } = state.catalog;
   return Math.max(1, ...read.topics(state, query).map((topic) => indexes.of(topic)));
 }
@@ -70,10 +73,11 @@ export function changesOf<Query, Rows>(
   access: Access,
   after: number,
 ): Result<Rows> | null {
+  if (read.rowsOfKeys === undefined) return null;
   const { epoch, index, rights } = versionOf(read, state, query, access);
   if (index < after) return null;
   const keys = state.catalog.indexes.keysChangedAfter(read.topics(state, query), after);
-  const found = keys && read.rowsOfKeys?.(state, query, access, keys);
+  const found = keys && read.rowsOfKeys(state, query, access, keys);
   if (!found) return null;
   const { rows, isFiltered } = read.filter(access, query, found.rows);
   return { rows, isFiltered, epoch, index, rights, changes: { after, keys: found.keys } };

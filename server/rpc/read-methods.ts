@@ -19,7 +19,8 @@ import { untilStopped } from './methods/context.ts';
 /** Changes and results up to this size are sent with their index, which saves two round trips. Agents fetch larger ones only if a client waits. */
 const streamedRowsMax = 200;
 
-function byReadMode<Params extends ReadOptions>(): Omit<CallDefinition<Params, unknown>, 'handle'> {
+/** Routes a read by its consistency mode. */
+export function byReadMode<Params extends ReadOptions>(): Omit<CallDefinition<Params, unknown>, 'handle'> {
   return {
     access: 'filtered',
     runsOn: ({ mode, maxStaleMs }, request) => {

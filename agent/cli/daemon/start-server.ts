@@ -67,6 +67,7 @@ export async function startServer(
       consensus: { tickMs: tickMs * config.raftMultiplier },
       liveness: { reconnectTimeoutMs: config.reconnectTimeoutMs },
       retention: { eventsMax: config.eventsKeptMax, ageMs: config.eventsKeptMs },
+      storeBytesMax: config.storeBytesMax,
       acl: config.acl && {
         defaultPolicy: config.acl.defaultPolicy,
         initialManagement: config.aclTokens.initialManagement || null,

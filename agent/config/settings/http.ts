@@ -1,6 +1,8 @@
 /** `http_config` and `limits`: headers and restrictions of the HTTP API. */
+
 import { isIP } from 'node:net';
 import { z } from 'zod';
+import { storeBytesDefault } from '../../../proto/schema/kv.ts';
 import { block, setting } from '../setting.ts';
 import { integer, text } from './value-types.ts';
 
@@ -71,6 +73,14 @@ export const httpSettings = {
       schema: integer(0),
       default: 0,
       reload: 'live',
+    }),
+    storeBytesMax: setting({
+      key: 'limits.kv_max_store_size',
+      description:
+        'On servers: maximum size of the key/value store in bytes. A key counts with its name, its value and 200 bytes.',
+      schema: integer(1024 * 1024, 1024 * 1024 * 1024),
+      default: storeBytesDefault,
+      reload: 'restart',
     }),
   }),
 };

@@ -1,10 +1,10 @@
 /**
- * Reads the catalog with Consul's consistency modes and blocking queries (`?stale`, `?consistent`, `?index=`, `?wait=`). Every response also
+ * Reads the catalog, keys and sessions with Consul's consistency modes and blocking queries (`?stale`, `?consistent`, `?index=`, `?wait=`). Every response also
  * has the offset of the last event that its rows include: a client that follows the event log from there misses nothing.
  */
 
 import { anonymousId } from '../../../proto/acl/access.ts';
-import { allRows, wholeService } from '../../../proto/acl/read-rights.ts';
+import { allRows, type ReadTable, wholeService } from '../../../proto/acl/read-rights.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock, Random } from '../../../proto/host.ts';
 import type {
@@ -19,7 +19,7 @@ import { Admission } from '../../../proto/slices/admission.ts';
 import { runStep } from '../../../proto/slices/scheduler.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { catalogRows } from '../../reads/catalog-rows.ts';
-import { type Blocking, TableReader } from '../../reads/table-reader.ts';
+import { type Answer, type Blocking, type Query, TableReader } from '../../reads/table-reader.ts';
 import { error500 } from '../consul-errors.ts';
 import type { HttpContext } from '../context.ts';
 import { encodeJson } from '../json/encode-json.ts';
@@ -52,27 +52,9 @@ export class CatalogReader {
     return this.#context.clock;
   }
 
-  /** Blocks while the index is not higher than `?index=`, and while `digestOf` returns the same as at that index. */
-  async read(
-    request: ApiRequest,
-    query: CatalogQuery,
-    digestOf?: Blocking<CatalogAnswer>['digestOf'],
-  ): Promise<CatalogAnswer & { headers: Headers }> {
-    const options = readOptions(request);
-    this.checkDatacenter(request);
-    const index = blockingIndex(request);
-    const { random } = this.#context;
-    const answer =
-      index === 0n
-        ? await this.#table.query(request, query, options)
-        : await this.#table.block(request, query, options, {
-            index,
-            waitMs: blockingWaitMs(request, random),
-            digestOf,
-          });
-    const headers = readHeaders(answer, options.mode, request);
-    if (!answer.isFiltered || request.access.accessorId === anonymousId) return { headers, ...answer };
-    return { ...answer, headers: { ...headers, 'X-Consul-Results-Filtered-By-ACLs': 'true' } };
+  /** See `readTable`. */
+  read(request: ApiRequest, query: CatalogQuery, digestOf?: Blocking<CatalogAnswer>['digestOf']) {
+    return readTable(this.#table, request, this.#context, query, digestOf);
   }
 
   /**
@@ -113,8 +95,7 @@ export class CatalogReader {
   }
 
   rejectOtherDatacenter(name: string): void {
-    if (name === '' || name === this.#context.facts.datacenter) return;
-    throw error500('No path to datacenter', 'NOT_FOUND');
+    checkDatacenter(name, this.#context);
   }
 
   /** Makes a body in slices. With many rows it may wait, or reject with TOO_MANY_READS. */
@@ -129,6 +110,35 @@ export class CatalogReader {
     if (!this.#firstIndexes.has(rows)) this.#firstIndexes.set(rows, index);
     return `${epoch} ${this.#firstIndexes.get(rows)} ${this.#context.config().pendingStatus}`;
   }
+}
+
+/** Blocks while the index is not higher than `?index=`, and while `digestOf` returns the same as at that index. */
+export async function readTable<Table extends ReadTable>(
+  table: TableReader<Table>,
+  request: ApiRequest,
+  context: Pick<HttpContext, 'facts' | 'random'>,
+  query: Query<Table>,
+  digestOf?: Blocking<Answer<Table>>['digestOf'],
+): Promise<Answer<Table> & { headers: Headers }> {
+  const options = readOptions(request);
+  checkDatacenter(request.get('dc'), context);
+  const index = blockingIndex(request);
+  const answer =
+    index === 0n
+      ? await table.query(request, query, options)
+      : await table.block(request, query, options, {
+          index,
+          waitMs: blockingWaitMs(request, context.random),
+          digestOf,
+        });
+  const headers = readHeaders(answer, options.mode, request);
+  if (!answer.isFiltered || request.access.accessorId === anonymousId) return { headers, ...answer };
+  return { ...answer, headers: { ...headers, 'X-Consul-Results-Filtered-By-ACLs': 'true' } };
+}
+
+/** Throws unless the name is '' or that of this datacenter. */
+export function checkDatacenter(name: string, { facts }: Pick<HttpContext, 'facts'>): void {
+  if (name !== '' && name !== facts.datacenter) throw error500('No path to datacenter', 'NOT_FOUND');
 }
 
 /** Parameters that do not change the body for the same index. */

@@ -1,10 +1,122 @@
 /** Schemas and descriptions of the routes in `kv.ts`. */
+import { z } from 'zod';
+import { ExpectedError } from '../../../proto/errors.ts';
+import type { KeyOperation } from '../../../proto/rpc.ts';
+import { operationsMax } from '../../../proto/schema/kv.ts';
+import { parseUint64, quoteFlags } from '../../../proto/text/flags-json.ts';
+import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { decodeBody } from '../decode-body.ts';
+import { count, text } from '../openapi/fields.ts';
 import type { Operations } from '../openapi/operation.ts';
-import { blocking } from '../openapi/parameters.ts';
+import { blocking, consistency } from '../openapi/parameters.ts';
+
+const flags = z.number().nonnegative().describe('Any unsigned 64-bit number of the client.');
+
+const pair = z.object({
+  LockIndex: count.describe('How often the key was acquired since its last plain write.'),
+  Key: text,
+  Flags: flags,
+  Value: text.nullable().describe('Base64; null if it is empty.'),
+  Session: text.optional().describe('The holder of the lock; missing if there is none.'),
+  CreateIndex: count,
+  ModifyIndex: count,
+});
+
+const operationInput = z.strictObject({
+  verb: text
+    .optional()
+    .describe(
+      'set, cas, lock, unlock, get, get-or-empty, get-tree, check-index, check-session, check-not-exists, delete, delete-tree or delete-cas.',
+    ),
+  key: text.optional(),
+  value: text.optional().describe('Base64.'),
+  // A string after `quoteFlags`.
+  flags: z.union([z.number(), text]).optional(),
+  index: z.number().nonnegative().optional(),
+  session: text.optional(),
+  namespace: z.literal(['', 'default']).optional(),
+  partition: z.literal(['', 'default']).optional(),
+});
+const other = z.unknown().optional().describe('Not supported.');
+const transactionInput = z.array(
+  z.strictObject({ kv: operationInput.optional(), node: other, service: other, check: other }),
+);
+
+const transactionAnswer = z.object({
+  Results: z.array(z.object({ KV: pair })).nullable(),
+  Errors: z.array(z.object({ OpIndex: count, What: text })).nullable(),
+  Index: count.optional().describe('This and the following keys only if the transaction writes nothing.'),
+  LastContact: count.optional().describe('Nanoseconds.'),
+  KnownLeader: z.boolean().optional(),
+  ConsistencyLevel: text.optional(),
+});
+
+const cas = 'Only if the `ModifyIndex` of the key is this.';
 
 export const operations = {
   'GET /v1/kv/{key}': {
-    summary: 'Always status 404: there is no key/value store, but clients of Consul may ask for keys.',
-    query: blocking,
+    summary: 'A key, or the keys with a prefix. Status 404 if there is none.',
+    query: {
+      ...blocking,
+      recurse: 'All keys that begin with the path.',
+      keys: 'As `recurse`, but only their names.',
+      separator: 'Cuts the names of `keys` after this text, such as `/`.',
+      raw: 'Only the value of one key, without JSON.',
+    },
+    answer: z.union([z.array(pair), z.array(text)]),
+  },
+  'PUT /v1/kv/{key}': {
+    summary:
+      'Writes the body, at most 512 KiB, as the value of a key. False if a condition does not hold; status 507 if the store is full.',
+    query: {
+      flags: 'An unsigned 64-bit number that is stored with the value. Default: 0.',
+      cas: `${cas} 0: only if there is no such key.`,
+      acquire: 'Id of a session. Only if no other session holds the lock; then this one does.',
+      release: 'Id of a session. Only if it holds the lock; then none does.',
+    },
+    body: 'application/octet-stream',
+    answer: z.boolean(),
+  },
+  'DELETE /v1/kv/{key}': {
+    summary: 'Deletes a key, also one that is locked. False if `cas` does not match.',
+    query: { recurse: 'All keys that begin with the path.', cas },
+    answer: z.boolean(),
+  },
+  'PUT /v1/txn': {
+    summary: `Runs up to ${operationsMax} operations on keys, all or none. Status 409 with \`Errors\` if any fails.`,
+    query: consistency,
+    body: transactionInput,
+    answer: transactionAnswer,
   },
 } satisfies Operations;
+
+/** Throws BAD_REQUEST, or TOO_LARGE for too many operations. */
+export function parseOperations(body: Buffer): KeyOperation[] {
+  const value = tryParseJson(quoteFlags(body.toString()));
+  if (!Array.isArray(value)) throw unreadable('expected a JSON list of operations');
+  if (value.length > operationsMax) {
+    throw new ExpectedError(
+      'TOO_LARGE',
+      `Transaction contains too many operations (${value.length} > ${operationsMax})`,
+    );
+  }
+  return decodeBody(transactionInput, value).map(({ kv, node, service, check }, at) => {
+    if (kv === undefined || (node ?? service ?? check) !== undefined) {
+      throw unreadable(
+        `operation ${at}: only KV is supported; use /v1/catalog/register for nodes, services and checks`,
+      );
+    }
+    const { verb = '', key = '', index = 0, session = '' } = kv;
+    const flags = parseUint64(String(kv.flags ?? 0));
+    if (flags === null) throw unreadable(`operation ${at}: Flags must be an unsigned 64-bit number`);
+    // Decoding skips what is not base64, so the value would silently be another one.
+    const written = (kv.value ?? '').replace(/[\r\n]/g, '');
+    const value = Buffer.from(written, 'base64').toString('base64');
+    if (value !== written) throw unreadable(`operation ${at}: Value: illegal base64 data`);
+    return { verb, key: Buffer.from(key).toString(), value, flags, index, session };
+  });
+}
+
+function unreadable(reason: string): ExpectedError {
+  return new ExpectedError('BAD_REQUEST', `Failed to parse body: ${reason}`);
+}

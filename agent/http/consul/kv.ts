@@ -1,30 +1,168 @@
-/**
- * `GET /v1/kv/…`: an empty key/value store. Clients such as consul-template and Fabio read optional keys. Without an index in the response,
- * or if it came at once, they would repeat the request hundreds of times a second.
- */
+/** `/v1/kv/…` and `/v1/txn`: the key/value store. A write of one key is a transaction of one operation. */
 import { ExpectedError } from '../../../proto/errors.ts';
-import { sleep } from '../../../proto/notifier.ts';
+import type { Clock } from '../../../proto/host.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
+import type { KeyOperation, KeyQuery, KeyRow } from '../../../proto/rpc.ts';
+import { isWrite, kvBytesMax } from '../../../proto/schema/kv.ts';
+import { mapSliced } from '../../../proto/slices/lists.ts';
+import { runSliced } from '../../../proto/slices/scheduler.ts';
+import { parseUint64, unquoteFlags } from '../../../proto/text/flags-json.ts';
+import { error500 } from '../consul-errors.ts';
+import { encodeJson } from '../json/encode-json.ts';
+import { EncodedJson } from '../json/json-body.ts';
 import type { ApiRequest } from '../request.ts';
-import type { ApiResponse } from '../response.ts';
+import { type ApiResponse, type Headers, json, stream } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { blockingIndex, blockingWaitMs, readHeaders, readOptions } from './blocking-query.ts';
+import { checkDatacenter, readOptions, readTable } from './blocking-query.ts';
 
-/** The store never changes. */
-const index = 1;
+/** Loaded with the first transaction, since the schemas need zod. */
+const schemas = lazyImport(() => import('./kv-schemas.ts'));
 
-const schemas = () => import('./kv-schemas.ts');
+export const kvRoutes = defineRoutes(schemas, {
+  'GET /v1/kv/{key}': { access: { filtered: ['key:read'] }, handler: read, cleansPath: true },
+  'PUT /v1/kv/{key}': { access: 'key:write', handler: put, cleansPath: true, bodyBytesMax: kvBytesMax },
+  'DELETE /v1/kv/{key}': { access: { inHandler: ['key:write'] }, handler: remove, cleansPath: true },
+  'PUT /v1/txn': {
+    access: { inHandler: ['key:read', 'key:write'] },
+    handler: transact,
+    bodyBytesMax: kvBytesMax,
+  },
+});
 
-export const kvRoutes = defineRoutes(schemas, { 'GET /v1/kv/{key}': { access: 'key:read', handler: read } });
+/** Browsers must not run a value as a page of this address. */
+const rawHeaders = {
+  'Content-Type': 'text/plain',
+  'X-Content-Type-Options': 'nosniff',
+  'Content-Security-Policy': 'sandbox',
+};
 
-async function read(request: ApiRequest, { catalog, clock, random }: RouteContext): Promise<ApiResponse> {
-  if (request.param === '' && !request.has('recurse') && !request.has('keys')) {
-    throw new ExpectedError('BAD_REQUEST', 'Missing key name');
+async function read(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+  const of = request.has('keys') ? 'names' : request.has('recurse') ? 'tree' : 'key';
+  const key = of === 'key' ? request.required('Missing key name') : request.param;
+  // Consul accepts this spelling of its first releases too.
+  const separator = of === 'names' ? request.get('separator') || request.get('seperator') : '';
+  const query: KeyQuery = { of, key, separator };
+  // The index of a result can also rise for keys that the token may not read, and when old deletions are forgotten.
+  const { rows, headers } = await readTable(context.readers.kv, request, context, query, ({ rows }) =>
+    of === 'key' ? `${rows.entries[0]?.modifyIndex}` : rows.digest,
+  );
+  const { entries, names } = rows;
+  if (names !== undefined && (names.length > 0 || key === ''))
+    return jsonWithFlags(request, context.clock, names, headers);
+  const [first] = entries;
+  if (first === undefined) return { status: 404, headers };
+  if (of === 'key' && request.has('raw')) {
+    const bytes = Buffer.from(first.value, 'base64');
+    const all = { ...headers, ...rawHeaders, 'Content-Length': String(bytes.length) };
+    return stream(all, async (response) => void response.end(bytes));
   }
-  catalog.checkDatacenter(request);
-  if (blockingIndex(request) >= index) {
-    await sleep(clock, blockingWaitMs(request, random), request.signal);
-  }
-  // Only for the headers: whether there is a leader.
-  const answer = await catalog.readMore(request, { of: 'node', node: '' });
-  return { status: 404, headers: readHeaders({ ...answer, index }, readOptions(request).mode, request) };
+  const pairs = of === 'key' ? [pairOf(first)] : await runSliced(context.clock, mapSliced(entries, pairOf));
+  return jsonWithFlags(request, context.clock, pairs, headers);
+}
+
+function put(request: ApiRequest, context: RouteContext): Promise<ApiResponse<boolean>> {
+  const key = request.required('Missing key name');
+  const [condition = '', other] = ['cas', 'acquire', 'release'].filter((name) => request.has(name));
+  if (other !== undefined) throw conflictingFlags(request);
+  const isLock = condition === 'acquire' || condition === 'release';
+  return write(request, context, {
+    verb: { cas: 'cas', acquire: 'lock', release: 'unlock' }[condition] ?? 'set',
+    key,
+    value: request.body.toString('base64'),
+    flags: uint64(request, 'flags'),
+    index: Number(uint64(request, 'cas')),
+    session: isLock ? request.get(condition) : '',
+  });
+}
+
+function remove(request: ApiRequest, context: RouteContext): Promise<ApiResponse<boolean>> {
+  if (request.has('recurse') && request.has('cas')) throw conflictingFlags(request);
+  const verb = request.has('recurse') ? 'delete-tree' : request.has('cas') ? 'delete-cas' : 'delete';
+  const key = verb === 'delete-tree' ? request.param : request.required('Missing key name');
+  const index = Number(uint64(request, 'cas'));
+  return write(request, context, { verb, key, value: '', flags: '0', index, session: '' });
+}
+
+const yes = new EncodedJson('true');
+const no = new EncodedJson('false');
+
+async function write(
+  request: ApiRequest,
+  context: RouteContext,
+  operation: KeyOperation,
+): Promise<ApiResponse<boolean>> {
+  checkDatacenter(request.get('dc'), context);
+  const [error] = (await context.rpc.call('kv.write', { operations: [operation] })).errors;
+  if (error?.kind === 'denied') throw new ExpectedError('PERMISSION_DENIED', error.what);
+  // Without Consul's `rpc error making call`: Patroni looks at the beginning of the text.
+  if (error?.kind === 'invalid') throw error500(error.what);
+  return json<boolean>(error === undefined ? yes : no);
+}
+
+async function transact(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+  const { rpc, clock } = context;
+  checkDatacenter(request.get('dc'), context);
+  const operations = (await schemas()).parseOperations(request.body);
+  const read = operations.some(isWrite)
+    ? null
+    : await rpc.call('kv.read', { operations, ...readOptions(request) });
+  const { results, errors } = read ?? (await rpc.call('kv.write', { operations }));
+  const isDone = errors.length === 0;
+  const body = {
+    Results: isDone
+      ? await runSliced(
+          clock,
+          mapSliced(results, (row) => ({ KV: pairOf(row) })),
+        )
+      : null,
+    Errors: isDone ? null : errors.map(({ at, what }) => ({ OpIndex: at, What: what })),
+    ...(read && {
+      Index: 0,
+      LastContact: read.lastContactMs * 1e6,
+      KnownLeader: read.knownLeader,
+      ConsistencyLevel: '',
+    }),
+  };
+  const headers = read && {
+    'X-Consul-KnownLeader': `${read.knownLeader}`,
+    'X-Consul-LastContact': `${read.lastContactMs}`,
+  };
+  return { ...(await jsonWithFlags(request, clock, body, headers ?? {})), status: isDone ? 200 : 409 };
+}
+
+/** `Flags` becomes a number in `jsonWithFlags`. */
+function pairOf({ lockIndex, key, flags, value, session, createIndex, modifyIndex }: KeyRow) {
+  return {
+    LockIndex: lockIndex,
+    Key: key,
+    Flags: flags,
+    Value: value === '' ? null : value,
+    Session: session === '' ? undefined : session,
+    CreateIndex: createIndex,
+    ModifyIndex: modifyIndex,
+  };
+}
+
+async function jsonWithFlags(
+  request: ApiRequest,
+  clock: Clock,
+  body: object,
+  headers: Headers,
+): Promise<ApiResponse> {
+  return json<never>(await encodeJson(clock, body, request.has('pretty'), unquoteFlags), headers);
+}
+
+/** '0' if the parameter is missing. */
+function uint64(request: ApiRequest, name: string): string {
+  const text = request.get(name);
+  const digits = request.has(name) ? parseUint64(text) : '0';
+  if (digits !== null) return digits;
+  const reason = /^\d+$/.test(text) ? 'value out of range' : 'invalid syntax';
+  throw error500(`strconv.ParseUint: parsing ${JSON.stringify(text)}: ${reason}`);
+}
+
+function conflictingFlags({ query }: ApiRequest): ExpectedError {
+  const shown = new URLSearchParams([...query].filter(([name]) => name !== 'token'));
+  shown.sort();
+  return new ExpectedError('BAD_REQUEST', `Conflicting flags: ${shown}`);
 }

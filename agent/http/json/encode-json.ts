@@ -4,16 +4,25 @@ import { lazyImport } from '../../../proto/lazy-import.ts';
 import { isContainer, smallBytesMax, wholeBytesMax } from '../../../proto/slices/pieces.ts';
 import { runStep } from '../../../proto/slices/scheduler.ts';
 import { estimateBytes } from '../../../proto/slices/size.ts';
-import { EncodedJson, type JsonBody } from './json-body.ts';
+import { type EditJson, EncodedJson, type JsonBody } from './json-body.ts';
 
 const largeJson = lazyImport(() => import('./large-json.ts'));
 
-/** `value` must not change afterwards. `pretty`: indented by four spaces and with a newline at the end, as in Consul. */
-export function encodeJson(clock: Clock, value: unknown, pretty = false): JsonBody | Promise<JsonBody> {
-  const whole = () => new EncodedJson(pretty ? `${JSON.stringify(value, null, 4)}\n` : JSON.stringify(value));
+/**
+ * `value` must not change afterwards. `pretty`: indented by four spaces and with a newline at the end, as in Consul. `edit` changes the
+ * text, or each part of a large one; no part ends between a key and a string.
+ */
+export function encodeJson(
+  clock: Clock,
+  value: unknown,
+  pretty = false,
+  edit: EditJson = (text) => text,
+): JsonBody | Promise<JsonBody> {
+  const whole = () =>
+    new EncodedJson(edit(pretty ? `${JSON.stringify(value, null, 4)}\n` : JSON.stringify(value)));
   if (estimateBytes(value, smallBytesMax) <= smallBytesMax) return whole();
   return runStep(clock, async () => {
     if (!isContainer(value) || estimateBytes(value, wholeBytesMax) <= wholeBytesMax) return whole();
-    return (await largeJson()).encodeLargeJson(clock, value, pretty);
+    return (await largeJson()).encodeLargeJson(clock, value, pretty, edit);
   });
 }

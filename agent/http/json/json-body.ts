@@ -8,6 +8,8 @@ import { gzip } from 'node:zlib';
 export const gzipBytesMin = 1_024;
 export const compress = promisify(gzip);
 
+export type EditJson = (text: string) => string;
+
 export abstract class JsonBody {
   /** In bytes; an estimate for large bodies. */
   abstract readonly size: number;

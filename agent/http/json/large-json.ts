@@ -7,7 +7,7 @@ import type { Clock } from '../../../proto/host.ts';
 import { type Container, type Piece, splitValue } from '../../../proto/slices/pieces.ts';
 import { iterateSliced, runSliced, runStep, type Work } from '../../../proto/slices/scheduler.ts';
 import { Downloads } from './downloads.ts';
-import { JsonBody } from './json-body.ts';
+import { type EditJson, JsonBody } from './json-body.ts';
 import { jsonTexts } from './json-text.ts';
 
 /** The text of a larger body is never in memory as a whole. It is encoded for each client while that reads it. */
@@ -16,9 +16,14 @@ export const keptBytesMax = 32 * 1024 * 1024;
 /** For all listeners, since they share the memory. */
 const downloads = new Downloads();
 
-export async function encodeLargeJson(clock: Clock, value: Container, pretty: boolean): Promise<JsonBody> {
+export async function encodeLargeJson(
+  clock: Clock,
+  value: Container,
+  pretty: boolean,
+  edit: EditJson,
+): Promise<JsonBody> {
   const { pieces, bytes } = await runSliced(clock, splitValue(value));
-  const chunks = chunksOf(pieces, pretty);
+  const chunks = chunksOf(pieces, pretty, edit);
   return new LargeJson(clock, bytes, bytes > keptBytesMax ? chunks : await runSliced(clock, collect(chunks)));
 }
 
@@ -100,10 +105,10 @@ class LargeJson extends JsonBody {
   }
 }
 
-function chunksOf(pieces: readonly Piece[], pretty: boolean): Iterable<Buffer> {
+function chunksOf(pieces: readonly Piece[], pretty: boolean, edit: EditJson): Iterable<Buffer> {
   return {
     *[Symbol.iterator]() {
-      for (const text of jsonTexts(pieces, pretty)) yield Buffer.from(text);
+      for (const text of jsonTexts(pieces, pretty)) yield Buffer.from(edit(text));
     },
   };
 }

@@ -1,6 +1,6 @@
 /** Descriptions of the query parameters that several route files have. */
 
-const consistency = {
+export const consistency = {
   stale: 'Any server may answer.',
   consistent: 'The leader first confirms that it is still the leader.',
   max_stale: 'Maximum age of a stale answer, such as `10s`.',

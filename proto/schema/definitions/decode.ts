@@ -15,6 +15,8 @@ export interface DecodeOptions {
    * where `interval: 10` does not mean ten nanoseconds.
    */
   readonly numericDurations?: 'nanoseconds' | 'refused';
+  /** Default: they are a problem. */
+  readonly unknownKeys?: 'ignored';
 }
 
 export interface Decoded<Raw> {
@@ -52,7 +54,7 @@ export function decode<Schema extends z.ZodType>(
   value: unknown,
   options: DecodeOptions = {},
 ): Decoded<z.output<Schema>> {
-  const reader = new KeyReader(options.numericDurations === 'refused');
+  const reader = new KeyReader(options);
   const named = reader.read(schema, value);
   const { problems, faulty } = reader;
   const spelt = (path: Path) => findInInput(schema, value, path).path;
@@ -90,18 +92,17 @@ class KeyReader {
   readonly problems: DefinitionProblem[] = [];
   /** Paths in the input of keys that were left out, or that are the suggestion for an unknown key. */
   readonly faulty = new Set<string>();
-  readonly #unitsNeeded: boolean;
+  readonly #options: DecodeOptions;
   /** Path in the input. */
   readonly #at: Array<string | number> = [];
 
-  /** `unitsNeeded`: durations without a unit are a problem. */
-  constructor(unitsNeeded: boolean) {
-    this.#unitsNeeded = unitsNeeded;
+  constructor(options: DecodeOptions) {
+    this.#options = options;
   }
 
   /** Keys with null are left out. */
   read(schema: unknown, value: unknown): unknown {
-    if (this.#unitsNeeded && typeof value === 'number' && isDuration(schema)) {
+    if (this.#options.numericDurations === 'refused' && typeof value === 'number' && isDuration(schema)) {
       this.faulty.add(JSON.stringify(this.#at));
       this.#report(() => problem([...this.#at], 'needs a unit', { suggestion: `${value}s` }));
       return undefined;
@@ -130,6 +131,7 @@ class KeyReader {
     const out: Record<string, unknown> = {};
     for (const [key, item] of Object.entries(value)) {
       const name = nameOf(shape, key);
+      if (name === undefined && this.#options.unknownKeys === 'ignored') continue;
       if (name === undefined) this.#report(() => this.#unknownKey(key, Object.keys(shape)));
       else if (Object.hasOwn(out, name)) {
         const former = Object.keys(value).find((each) => nameOf(shape, each) === name);

@@ -57,12 +57,15 @@ export interface IndexChange<Rows> {
   readonly answer?: ReadAnswer<Rows>;
 }
 
+export const readOptions = z.object({ mode: readMode, maxStaleMs: z.number().nonnegative().nullable() });
+
 export function readWire<Query, Rows>(query: z.ZodType<Query>) {
-  const options = z.object({ mode: readMode, maxStaleMs: z.number().nonnegative().nullable() });
-  const params = options.extend({ query, have: readVersion.optional() });
+  const params = readOptions.extend({ query, have: readVersion.optional() });
   return {
     /** What `query` would say about each result, without the rows. */
-    versions: call(z.compile(options.extend({ queries: z.array(query).max(500) }))).returns<ReadVersions>(),
+    versions: call(
+      z.compile(readOptions.extend({ queries: z.array(query).max(500) })),
+    ).returns<ReadVersions>(),
     /** With `have`, the version of a result that the caller has, the answer may have only the `changes`. */
     query: call(z.compile(params)).returns<ReadAnswer<Rows>>(),
     /**

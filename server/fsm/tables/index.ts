@@ -11,6 +11,7 @@ import { cursorsTable } from './cursors.ts';
 import { enrollmentTable } from './enrollment.ts';
 import { eventsTable } from './events.ts';
 import { idempotencyTable } from './idempotency.ts';
+import { keysTable } from './keys.ts';
 import { linkKeyTable } from './link-key.ts';
 import { nodeExitsTable } from './node-exits.ts';
 import { notifyTable } from './notify.ts';
@@ -18,6 +19,7 @@ import { outagesTable } from './outages.ts';
 import { problemsTable } from './problems.ts';
 import { restoreTable } from './restore.ts';
 import { serverWarningsTable } from './server-warnings.ts';
+import { sessionsTable } from './sessions.ts';
 import { silencesTable } from './silences.ts';
 
 /** Tables are saved, are restored and get events in this order. */
@@ -37,6 +39,9 @@ export const tableList = [
   notifyTable,
   linkKeyTable,
   serverWarningsTable,
+  // Before the problems, which forget at `node.left` that a node leaves for good.
+  sessionsTable,
+  keysTable,
   problemsTable,
   appliedTable,
   availabilityTable,

@@ -5,7 +5,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 
 const serverWarning = z.object({
-  kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config']),
+  kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', 'store']),
   /** Id of the server, or name of the receiver. Only one warning of a kind is open for it. */
   subject: z.string(),
   node: z.string(),

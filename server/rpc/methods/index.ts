@@ -13,6 +13,7 @@ import { cursorMethods } from './cursors.ts';
 import { enrollmentMethods } from './enrollment.ts';
 import { eventMethods } from './events.ts';
 import { journalMethods } from './journal.ts';
+import { kvMethods } from './kv.ts';
 import { listMethods } from './lists.ts';
 import { livenessMethods } from './liveness.ts';
 import { nodeClaimMethods } from './node-claim.ts';
@@ -21,6 +22,7 @@ import { operatorMethods } from './operator.ts';
 import { outageMethods } from './outages.ts';
 import { problemMethods } from './problems.ts';
 import { selfMonitoringMethods } from './self-monitoring.ts';
+import { sessionMethods } from './sessions.ts';
 import { silenceMethods } from './silences.ts';
 import { snapshotMethods } from './snapshots.ts';
 
@@ -36,6 +38,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...enrollmentMethods,
   ...eventMethods,
   ...journalMethods,
+  ...kvMethods,
   ...listMethods,
   ...livenessMethods,
   ...nodeClaimMethods,
@@ -44,6 +47,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...outageMethods,
   ...problemMethods,
   ...selfMonitoringMethods,
+  ...sessionMethods,
   ...silenceMethods,
   ...snapshotMethods,
 };

@@ -12,6 +12,7 @@ const advice: Readonly<Record<ErrorCode, string>> = {
   CONNECTION_LOST: 'Retry; the agent connects again by itself. A write may have been applied.',
   CANNOT_WRITE: 'Free space in the data directory of that server, or replace its disk.',
   TOO_LARGE: 'Send a smaller body.',
+  STORE_FULL: 'Delete keys, or raise `limits.kv_max_store_size` on all servers. Nothing was written.',
   BUSY: 'Retry after a pause, with fewer requests at a time.',
   TOO_MANY_READS: 'Repeat the read later, or ask for less with a filter. Writes and events are not affected.',
   BAD_REQUEST: 'Correct the field or parameter that the message names.',

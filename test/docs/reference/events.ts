@@ -30,12 +30,14 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'incident.acknowledged': 'A person has acknowledged a failure. `Evidence` has `Incident` and `By`.',
   'definitions.applied':
     '`rollcall apply` has changed fleet checks, targets or cron jobs. `Evidence` has `By`, the `AccessorID` of the token, and `Added`, `Changed` and `Removed`.',
+  'session.ended':
+    'A session that held a lock has ended. `Cause` is `probe` (its node has failed), `check`, `ttl`, `leave`, `reap` or `operator`, and `Ref` is the event behind it, if there is one. `Evidence` has `Session`, `Name`, `Behavior`, `KeyCount` and the first 10 `Keys`.',
   'journal.lost':
     'The journal of an agent was full while no server was reachable. `Evidence.Count` changes are lost.',
   'leader.elected': 'A server has become the leader.',
   'server.added': 'A server was added to the Raft configuration.',
   'server.warning':
-    'A voter is down, its disk is nearly full, or notifications are not delivered. `Output` says which.',
+    'A voter is down, its disk or the key/value store is nearly full, or notifications are not delivered. `Output` says which.',
   'server.warning_ended': 'The warning with the offset `Ref` no longer applies.',
   'server.removed': 'A server was removed from the Raft configuration.',
   'security.rejected': 'An agent has dropped foreign gossip packets, for example with a wrong key.',

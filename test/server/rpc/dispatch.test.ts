@@ -1,4 +1,5 @@
 /** Calls every RPC method as every kind of caller, with `default_policy: deny`. */
+
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
@@ -7,6 +8,7 @@ import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { applicant, joinTokenOf } from '../enrollment/fixtures.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
+import { sessionOf } from '../kv/fixtures.ts';
 import { listQuery, problemQuery } from '../lists/queries.ts';
 import { observed } from '../liveness/fixtures.ts';
 import { deleteToken, management, putToken, tokenOf, writeNode } from './tokens.ts';
@@ -61,6 +63,8 @@ const config = {
   serverStabilizationTimeMs: 0,
 };
 const deregister = { kind: 'catalog.deregister', v: 1, node, serviceId: '', checkId: 'x' } as const;
+const allKeys = { of: 'tree', key: '', separator: '' } as const;
+const allSessions = { of: 'all', name: '' } as const;
 const claim = { ...member, address: '', instance: '', runningMs: 0, atMs: 0 };
 
 /** Who is not refused, and valid parameters. What a read returns to a token is tested with its method. */
@@ -122,6 +126,11 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'journal.compare': [ownNode, { ...journal, services: [], checks: [] }],
   'journal.deliver': [ownNode, { ...journal, records: [] }],
   'journal.digest': [ownNode, { ...journal, digest: '' }],
+  'kv.indexes': [validTokens, { query: allKeys, after: 0 }],
+  'kv.query': [managers, { query: { ...allKeys, of: 'key', key: 'a' }, mode: 'default', maxStaleMs: null }],
+  'kv.read': [validTokens, { operations: [], mode: 'default', maxStaleMs: null }],
+  'kv.versions': [validTokens, { queries: [allKeys], mode: 'default', maxStaleMs: null }],
+  'kv.write': [validTokens, { operations: [] }],
   'leader.time': [anyone, {}],
   'leader.transfer': [operators, { to: 'x' }],
   'lists.checks': [validTokens, listQuery()],
@@ -152,6 +161,12 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'notify.relay': [servers, { notification: { receiver: 'ops' }, startByMs: 0 }],
   'server.refill': [servers, clusterIdentity],
   'server.remove': [operators, { id: 'x', address: '' }],
+  'session.create': [managers, sessionOf(node)],
+  'session.destroy': [validTokens, { id: 'x' }],
+  'session.indexes': [validTokens, { query: allSessions, after: 0 }],
+  'session.query': [validTokens, { query: allSessions, mode: 'default', maxStaleMs: null }],
+  'session.renew': [validTokens, { id: 'x' }],
+  'session.versions': [validTokens, { queries: [allSessions], mode: 'default', maxStaleMs: null }],
   'silence.list': [readers, {}],
   'silence.put': [operators, { silence }],
   'silence.remove': [operators, { id: 's' }],

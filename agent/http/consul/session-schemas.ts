@@ -1,0 +1,123 @@
+/** Schemas and descriptions of the routes in `session.ts`. */
+import { z } from 'zod';
+import { ExpectedError } from '../../../proto/errors.ts';
+import type { SessionDraft } from '../../../proto/rpc.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
+import { parseDuration } from '../../../proto/text/duration.ts';
+import { decodeJsonBody } from '../body.ts';
+import { error500 } from '../consul-errors.ts';
+import { decodeBody } from '../decode-body.ts';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+import { blocking } from '../openapi/parameters.ts';
+import type { ApiRequest } from '../request.ts';
+
+const ttlMsMin = 10_000;
+const ttlMsMax = 24 * 3_600_000;
+
+const name = text.max(512);
+const ids = z.array(name).max(32).optional();
+
+const sessionInput = z.object({
+  name: name.optional(),
+  node: name.optional().describe('Default: the node of this agent.'),
+  lock_delay: z
+    .union([text, z.number()])
+    .optional()
+    .describe(
+      'How long nobody can acquire its keys after its end, at most 60 s. Default: `15s`. A number below 1000 is in seconds, others in nanoseconds.',
+    ),
+  behavior: text
+    .optional()
+    .describe('What happens to its keys when it ends: `release` (default) or `delete`.'),
+  ttl: text
+    .max(64)
+    .optional()
+    .describe(
+      'From `10s` to `24h`. The session ends twice this time after its last renewal. Default: never.',
+    ),
+  node_checks: ids.describe(
+    'It ends when one of these checks is critical. Default: `serfHealth`, unless `checks` is an empty list.',
+  ),
+  service_checks: z
+    .array(z.object({ id: name }))
+    .max(64)
+    .optional()
+    .describe('Further checks of its node.'),
+  checks: ids.describe('Further checks, as older clients name them.'),
+});
+
+const session = z.object({
+  ID: text,
+  Name: text,
+  Node: text,
+  LockDelay: z.number().describe('Nanoseconds.'),
+  Behavior: z.enum(['release', 'delete']),
+  TTL: text,
+  NodeChecks: z.array(text),
+  ServiceChecks: z.array(z.object({ ID: text, Namespace: text })).nullable(),
+  CreateIndex: count,
+  ModifyIndex: count,
+});
+export type SessionJson = JsonOf<typeof session>;
+const answer = z.array(session);
+
+export const operations = {
+  'PUT /v1/session/create': {
+    summary: 'Creates a session, which can hold locks.',
+    body: sessionInput,
+    answer: z.object({ ID: text }),
+  },
+  'PUT /v1/session/renew/{id}': {
+    summary: 'Starts the TTL of a session again. Status 404 if it has ended.',
+    answer,
+  },
+  'PUT /v1/session/destroy/{id}': { summary: 'Ends a session and frees its locks.', answer: z.boolean() },
+  'GET /v1/session/info/{id}': {
+    summary: 'A list with the session, or an empty one.',
+    query: blocking,
+    answer,
+  },
+  'GET /v1/session/node/{node}': { summary: 'The sessions of a node.', query: blocking, answer },
+  'GET /v1/session/list': { summary: 'All sessions.', query: blocking, answer },
+} satisfies Operations;
+
+/** Throws BAD_REQUEST with Consul's status and text. */
+export function parseSession({ body }: ApiRequest, ownNode: string): SessionDraft {
+  const given = body.length === 0 ? {} : decodeJsonBody(body);
+  const input = decodeBody(sessionInput, given, { unknownKeys: 'ignored' });
+  const { ttl = '', checks } = input;
+  const behavior = input.behavior || 'release';
+  if (behavior !== 'release' && behavior !== 'delete')
+    throw error500(`Invalid Behavior setting '${behavior}'`);
+  // Patroni sends an empty list, so that only the TTL frees its lock. Null means the same.
+  const hasNoChecks = Object.entries(given).some(
+    ([key, list]) => /^(?:node_?)?checks$/i.test(key) && (list === null || (list as string[]).length === 0),
+  );
+  const nodeChecks = input.node_checks ?? (hasNoChecks ? [] : [serfHealth]);
+  return {
+    name: input.name ?? '',
+    node: input.node || ownNode,
+    lockDelayNs: lockDelayNs(input.lock_delay ?? '15s'),
+    behavior,
+    ttl,
+    ttlMs: ttl === '' ? 0 : ttlMs(ttl),
+    nodeChecks: [...new Set([...nodeChecks, ...(checks ?? [])])],
+    serviceChecks: (input.service_checks ?? []).map(({ id }) => id),
+  };
+}
+
+function lockDelayNs(given: string | number): number {
+  if (typeof given === 'number') return Math.max(0, Math.round(given < 1_000 ? given * 1e9 : given));
+  const parsed = parseDuration(given);
+  if (!parsed.ok)
+    throw new ExpectedError('BAD_REQUEST', `Request decode failed: LockDelay: ${parsed.message}`);
+  return Math.max(0, Math.round(parsed.ms * 1e6));
+}
+
+function ttlMs(ttl: string): number {
+  const parsed = parseDuration(ttl);
+  if (!parsed.ok) throw error500(`Session TTL '${ttl}' invalid: ${parsed.message}`);
+  if (parsed.ms === 0 || (parsed.ms >= ttlMsMin && parsed.ms <= ttlMsMax)) return parsed.ms;
+  throw error500(`Invalid Session TTL '${Math.round(parsed.ms * 1e6)}', must be between [10s=24h0m0s]`);
+}

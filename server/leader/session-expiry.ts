@@ -1,0 +1,70 @@
+/**
+ * Ends sessions that are not renewed. Renewals are not replicated: only the leader knows them, on its monotonic clock, and a new leader gives
+ * every session its full time again.
+ */
+import type { SessionRow } from '../../proto/rpc.ts';
+import { every } from '../../proto/tasks.ts';
+import { hasDueWait } from '../kv/sessions.ts';
+import type { LeaderContext } from './context.ts';
+
+const intervalMs = 200;
+/** A longer time between two runs is a pause of this process, in which renewals could not be read. */
+const pauseMs = 1_000;
+/** In one command. */
+const expiredMax = 1_000;
+
+type Leader = Pick<LeaderContext, 'clock' | 'state' | 'elapsedMs' | 'propose'>;
+
+export class SessionExpiry {
+  readonly #leader: Leader;
+  /** Of the last renewal by session id, or of the run that first saw the session. */
+  readonly #renewedMs = new Map<string, number>();
+  #expiring: { readonly ids: ReadonlySet<string>; readonly written: Promise<unknown> } | null = null;
+  #lastRunMs: number;
+
+  constructor(leader: Leader, signal: AbortSignal) {
+    this.#leader = leader;
+    this.#lastRunMs = leader.clock.nowMs();
+    void every({ clock: leader.clock, signal, intervalMs }, () => this.#run());
+  }
+
+  /** Resolves with the session, or with null if it has ended. It then lasts at least twice its TTL. */
+  async renew(id: string): Promise<SessionRow | null> {
+    // Its end is on its way, and a client must not be told that it has more time.
+    if (this.#expiring?.ids.has(id)) await this.#expiring.written;
+    const session = this.#leader.state().sessions.get(id) ?? null;
+    if (session !== null && session.ttlMs > 0) this.#renewedMs.set(id, this.#leader.clock.nowMs());
+    return session;
+  }
+
+  async #run(): Promise<void> {
+    const { state, elapsedMs, propose } = this.#leader;
+    const ids = this.#expired().slice(0, expiredMax);
+    if (ids.length === 0 && !hasDueWait(state(), { term: state().term, elapsedMs: elapsedMs() })) return;
+    this.#expiring = { ids: new Set(ids), written: propose({ kind: 'session.expire', v: 1, ids }) };
+    try {
+      await this.#expiring.written;
+    } finally {
+      this.#expiring = null;
+    }
+  }
+
+  #expired(): string[] {
+    const { sessions } = this.#leader.state();
+    const nowMs = this.#leader.clock.nowMs();
+    const pausedMs = nowMs - this.#lastRunMs > pauseMs ? nowMs - this.#lastRunMs : 0;
+    this.#lastRunMs = nowMs;
+    for (const [id, renewedMs] of this.#renewedMs) {
+      if (!sessions.has(id)) this.#renewedMs.delete(id);
+      else if (pausedMs > 0) this.#renewedMs.set(id, Math.min(nowMs, renewedMs + pausedMs));
+    }
+    const expired: string[] = [];
+    for (const { id, ttlMs } of sessions.values()) {
+      if (ttlMs === 0) continue;
+      const renewedMs = this.#renewedMs.get(id);
+      if (renewedMs === undefined) this.#renewedMs.set(id, nowMs);
+      else if (nowMs - renewedMs >= 2 * ttlMs) expired.push(id);
+    }
+    return expired;
+  }
+}
