@@ -11,6 +11,7 @@ import type { Logger } from '../proto/logger.ts';
 import type { Entry, ServerId } from '../proto/raft.ts';
 import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
 import { isReachable } from '../proto/schema/member-report.ts';
+import { KeyWrites, serverWaitMs } from '../proto/slices/key-writes.ts';
 import { startTask } from '../proto/tasks.ts';
 import { formatAddress, parseAddress } from '../proto/text/address.ts';
 import { commandLevels } from '../proto/version.ts';
@@ -124,6 +125,7 @@ export class Server {
       random: ports.random,
       authority: ports.authority ?? null,
       leader,
+      keyWrites: new KeyWrites(clock, serverWaitMs),
       consensus,
       leaderTasks: () => this.#leaderTasks,
       monitor: () => this.#monitor,

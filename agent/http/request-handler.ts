@@ -6,7 +6,7 @@ import { deniedReason } from './access/blocked-requests.ts';
 import { otherSiteReason } from './access/browser-check.ts';
 import { readOnlyReason } from './access/read-only.ts';
 import type { ActiveRequests } from './active-requests.ts';
-import { readBody } from './body.ts';
+import { bodyBytesMax, readBody } from './body.ts';
 import { watchBody } from './body-timeout.ts';
 import { ConnectionBurst } from './connection-burst.ts';
 import { openApiRoutes } from './openapi/routes.ts';
@@ -22,6 +22,7 @@ import { type ApiResponse, empty, type Headers, sendResponse, text } from './res
 import { type Route, type RouteContext, Router } from './route.ts';
 import { allRoutes } from './routes.ts';
 import { statusListenerRoutes } from './ui/status-page.ts';
+import { Uploads } from './uploads.ts';
 
 /** What a listener serves. Default: everything. */
 export interface Restrictions {
@@ -31,11 +32,20 @@ export interface Restrictions {
   readonly statusPage?: boolean;
 }
 
+/** What the router has found for the decoded path of a request. */
+interface Match {
+  readonly path: string;
+  readonly param: string;
+  readonly methods: ReadonlyMap<string, Route> | undefined;
+  readonly route: Route | undefined;
+}
+
 export class RequestHandler {
   readonly burst = new ConnectionBurst();
   readonly #context: RouteContext;
   readonly #active: ActiveRequests;
   readonly #router: Router;
+  readonly #uploads: Uploads;
   readonly #headers: Headers;
   readonly #readOnly: boolean;
   readonly #isPublic: boolean;
@@ -48,6 +58,7 @@ export class RequestHandler {
     this.#router = new Router(statusPage ? statusListenerRoutes : { ...allRoutes, ...openApiRoutes });
     this.#context = context;
     this.#active = active;
+    this.#uploads = new Uploads(context.clock);
     this.#readOnly = readOnly;
     this.#isPublic = statusPage;
     const { acl, responseHeaders } = context.config();
@@ -84,7 +95,7 @@ export class RequestHandler {
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<ApiResponse<unknown>> {
-    const { rawPath, search, query } = target;
+    const { rawPath, query } = target;
     const path = decodePath(rawPath);
     const { method = '' } = request;
     const { methods, param = '' } = this.#router.find(path) ?? {};
@@ -94,8 +105,21 @@ export class RequestHandler {
       deniedReason(request, path, this.#context.config(), route?.writes) ??
       (this.#readOnly ? readOnlyReason(method, path, query, route) : null);
     if (denied !== null) return text(403, denied);
+    watchBody(request, route?.streams ?? false);
+    const handle = () => this.#readAndServe(target, { path, param, methods, route }, request, response);
+    return route?.queuesUploads
+      ? this.#uploads.run(request, route.bodyBytesMax ?? bodyBytesMax, handle)
+      : handle();
+  }
+
+  async #readAndServe(
+    { rawPath, search, query }: RequestTarget,
+    { path, param, methods, route }: Match,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<ApiResponse<unknown>> {
+    const { method } = request;
     const streams = route?.streams ?? false;
-    watchBody(request, streams);
     const body = streams ? noBody : await readBody(request, route?.bodyBytesMax, !response.shouldKeepAlive);
     if (this.burst.ended !== null) await this.burst.ended;
     const cleanPath = methods === undefined || route?.cleansPath ? cleaned(rawPath) : rawPath;

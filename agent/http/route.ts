@@ -2,6 +2,7 @@
 
 import type { Permission } from '../../proto/acl/permission.ts';
 import { loadSafely } from '../../proto/open-files.ts';
+import type { KeyWrites } from '../../proto/slices/key-writes.ts';
 import type { TableReader } from '../reads/table-reader.ts';
 import type { CatalogReader } from './consul/blocking-query.ts';
 import type { HttpContext } from './context.ts';
@@ -14,6 +15,7 @@ import type { ApiResponse } from './response.ts';
 export interface RouteContext extends HttpContext {
   readonly catalog: CatalogReader;
   readonly readers: { readonly kv: TableReader<'kv'>; readonly session: TableReader<'session'> };
+  readonly keyWrites: KeyWrites;
   /** The feed of events that the subscribers with this token share. */
   fanOutOf(token: string | undefined): EventFanOut;
   /** Has the rights of this agent, whereas `rpc` has those of the client. */
@@ -46,6 +48,8 @@ export interface Route<Body = unknown> {
   readonly streams?: boolean;
   /** A larger body is refused with status 413. Default: 1 MiB. */
   readonly bodyBytesMax?: number;
+  /** A large body waits for its turn before it is read; see `uploads.ts`. */
+  readonly queuesUploads?: boolean;
   /** A path with `//` is redirected, as Consul does. Default: the parameter may have it. */
   readonly cleansPath?: boolean;
   /** The handler verifies a signature, which other sites cannot make, so the origin of the request is not checked. */

@@ -6,6 +6,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Endpoint } from '../../proto/host.ts';
 import { openFilesMax } from '../../proto/open-files.ts';
+import { KeyWrites } from '../../proto/slices/key-writes.ts';
 import { TableReader } from '../reads/table-reader.ts';
 import { limitConnections } from './access/blocked-requests.ts';
 import { ActiveRequests } from './active-requests.ts';
@@ -50,6 +51,7 @@ export async function startHttp(
     ...httpContext,
     catalog: new CatalogReader(httpContext),
     readers: { kv: new TableReader('kv', httpContext), session: new TableReader('session', httpContext) },
+    keyWrites: new KeyWrites(clock),
     fanOutOf: fanOutsByToken(rpc, clock),
     agentRpc: rpc,
   };

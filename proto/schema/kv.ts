@@ -5,7 +5,7 @@ export const kvBytesMax = 512 * 1024;
 /** Of a transaction, as in Consul 1.8. */
 export const operationsMax = 64;
 /** Default of `limits.kv_max_store_size`. */
-export const storeBytesDefault = 256 * 1024 * 1024;
+export const storeBytesDefault = 128 * 1024 * 1024;
 
 const writeVerbs: ReadonlySet<string> = new Set([
   ...['set', 'cas', 'lock', 'unlock', 'delete', 'delete-cas', 'delete-tree'],

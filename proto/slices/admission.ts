@@ -1,4 +1,4 @@
-/** Limits how many reads are in progress. The others wait, and are rejected when that takes too long. */
+/** Limits how many reads or writes are in progress. The others wait, and are rejected when that takes too long. */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
 
@@ -9,48 +9,88 @@ interface Waiter {
   readonly start: () => void;
 }
 
+export interface AdmissionOptions {
+  /** No task passes one that waits. Default: a light task may pass heavy ones. */
+  readonly isOrdered?: boolean;
+  /** Highest sum of the weights of waiting tasks. Default: none. */
+  readonly waitingWeightMax?: number;
+  /** The error for a task that is rejected. Default: TOO_MANY_READS. */
+  readonly overload?: () => ExpectedError;
+}
+
 export class Admission {
   readonly #clock: Clock;
+  readonly #capacity: number;
   readonly #waitingMax: number;
   readonly #waitMs: number;
+  readonly #options: Required<AdmissionOptions>;
   readonly #waiting = new Set<Waiter>();
-  #free: number;
+  #waitingWeight = 0;
+  #running = 0;
 
-  /** `capacity` is the highest sum of the weights of running tasks. */
-  constructor(clock: Clock, capacity: number, waitingMax: number, waitMs = admissionWaitMs) {
+  /** `capacity` is the highest sum of the weights of running tasks. A heavier task runs alone. */
+  constructor(
+    clock: Clock,
+    capacity: number,
+    waitingMax: number,
+    waitMs = admissionWaitMs,
+    options: AdmissionOptions = {},
+  ) {
     this.#clock = clock;
-    this.#free = capacity;
+    this.#capacity = capacity;
     this.#waitingMax = waitingMax;
     this.#waitMs = waitMs;
+    const overload = () => new ExpectedError('TOO_MANY_READS');
+    this.#options = { isOrdered: false, waitingWeightMax: Number.POSITIVE_INFINITY, overload, ...options };
   }
 
-  /** A light task may pass heavy ones that wait. Rejects with TOO_MANY_READS, or with the error of `task`. */
+  /** Rejects with the error of `overload` or of `task`. */
   async run<Result>(weight: number, task: () => Promise<Result>): Promise<Result> {
-    if (weight <= this.#free) this.#free -= weight;
+    const isNext = !this.#options.isOrdered || this.#waiting.size === 0;
+    if (isNext && this.#fits(weight)) this.#running += weight;
     else await this.#wait(weight);
     try {
       return await task();
     } finally {
-      this.#free += weight;
-      for (const waiter of this.#waiting) if (waiter.weight <= this.#free) waiter.start();
+      this.#running -= weight;
+      this.#startWaiting();
+    }
+  }
+
+  #fits(weight: number): boolean {
+    return this.#running === 0 || this.#running + weight <= this.#capacity;
+  }
+
+  #startWaiting(): void {
+    for (const waiter of this.#waiting) {
+      if (this.#fits(waiter.weight)) waiter.start();
+      else if (this.#options.isOrdered) return;
     }
   }
 
   #wait(weight: number): Promise<void> {
-    if (this.#waiting.size >= this.#waitingMax) throw new ExpectedError('TOO_MANY_READS');
+    const { waitingWeightMax, overload } = this.#options;
+    if (this.#waiting.size >= this.#waitingMax || this.#waitingWeight + weight > waitingWeightMax)
+      throw overload();
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.after(this.#waitMs, () => {
+      const remove = () => {
         this.#waiting.delete(waiter);
-        reject(new ExpectedError('TOO_MANY_READS'));
+        this.#waitingWeight -= weight;
+      };
+      const timer = this.#clock.after(this.#waitMs, () => {
+        remove();
+        reject(overload());
+        if (this.#options.isOrdered) this.#startWaiting();
       });
       const start = () => {
         timer.cancel();
-        this.#waiting.delete(waiter);
-        this.#free -= weight;
+        remove();
+        this.#running += weight;
         resolve();
       };
       const waiter = { weight, start };
       this.#waiting.add(waiter);
+      this.#waitingWeight += weight;
     });
   }
 }

@@ -65,6 +65,9 @@ const defaults: RaftNodeLimits = { tickMs: 100, appliedPerTurnMax: 1_000, earlyB
 /** With more pending writes than this the disk is the bottleneck, and more and smaller writes would not help. */
 const pendingWritesMax = 16;
 
+/** Half of the largest batch of committed entries, since a full batch can end far below its limit. */
+const appliedBytesPerTurnMax = 256 * 1024;
+
 /** The longest election timeout, in ticks. */
 const electionTicksMax = 20;
 
@@ -354,8 +357,10 @@ export class RaftNode {
     for (const [i, entry] of committed.entries()) this.#proposals.applied(entry, applied[i]!.result);
     this.#barriers.applied(last.index);
     snapshotter.applied(committed);
-    // With many entries, other work of this process gets a turn before the next batch.
-    if (committed.length < this.#limits.appliedPerTurnMax) this.#ports.raft.applied(last.index);
+    // With many or large entries, other work of this process gets a turn before the next batch.
+    const bytes = committed.reduce((sum, { data }) => sum + data.length, 0);
+    if (committed.length < this.#limits.appliedPerTurnMax && bytes < appliedBytesPerTurnMax)
+      this.#ports.raft.applied(last.index);
     else this.#ports.defer(() => this.#input((raft) => raft.applied(last.index)));
   }
 

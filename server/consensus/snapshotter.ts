@@ -12,7 +12,7 @@ import type { Rpc } from '../../proto/rpc.ts';
 import type { SnapshotHeader } from '../../proto/store/snapshot-file.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { Fsm } from '../fsm/fsm.ts';
-import { encodeState, StateBuilder, type StateView, viewState } from '../fsm/snapshot.ts';
+import { captureState, encodeState, StateBuilder, type StateView } from '../fsm/snapshot.ts';
 import type { State } from '../fsm/state.ts';
 import { decodeMembership, type IndexedMembership } from '../raft/membership.ts';
 import type { RaftLogStore } from '../storage/raft-log-store.ts';
@@ -30,9 +30,9 @@ export interface SnapshotterPorts {
 }
 
 export interface SnapshotLimits {
-  /** Number of entries after which a new snapshot is taken. Default 16,384. */
+  /** Number of entries after which a new snapshot is taken; more for a large state. Default 16,384. */
   readonly entriesMax: number;
-  /** Bytes of entries after which a new snapshot is taken. Default 64 MiB. */
+  /** Bytes of entries after which a new snapshot is taken; more for a large state. Default 64 MiB. */
   readonly bytesMax: number;
 }
 
@@ -47,6 +47,12 @@ export interface SnapshotHost {
 }
 
 const defaults: SnapshotLimits = { entriesMax: 16_384, bytesMax: 64 * 1024 * 1024 };
+
+/**
+ * When the last snapshot is larger than these sizes, the limit of the same name grows in proportion. So the cost of snapshots per write
+ * does not grow with the state.
+ */
+const scalesFrom = { entriesMax: 16 * 1024 * 1024, bytesMax: 128 * 1024 * 1024 };
 
 /** Size and timeout of one `snapshot.read` response. */
 const chunkBytes = 256 * 1024;
@@ -91,7 +97,7 @@ export class Snapshotter {
       this.#membership = { index: entry.index, membership: decodeMembership(entry.data) };
     }
     this.#entries += entries.length;
-    if (this.#entries >= this.#limits.entriesMax || this.#bytes >= this.#limits.bytesMax) this.take();
+    if (this.#entries >= this.#limit('entriesMax') || this.#bytes >= this.#limit('bytesMax')) this.take();
   }
 
   /** Takes a snapshot now, unless one is being taken or fetched. */
@@ -104,7 +110,7 @@ export class Snapshotter {
 
   /** The current state, unaffected by later commands, and the header of its snapshot file. */
   capture(): { readonly header: SnapshotHeader; readonly view: StateView } {
-    const view = viewState(this.#ports.fsm.state);
+    const view = captureState(this.#ports.fsm.state);
     const { index: membershipIndex, membership } = this.#membership;
     const meta: SnapshotMeta = { index: view.index, term: view.term, membership, membershipIndex };
     const { logId, first: firstOffset, last: lastOffset, timeMs } = view.events;
@@ -136,6 +142,10 @@ export class Snapshotter {
     }
     this.#host?.sent(peer, false);
     throw new ExpectedError('NOT_FOUND', `the snapshot at index ${meta.index} was replaced by a newer one`);
+  }
+
+  #limit(name: keyof SnapshotLimits): number {
+    return this.#limits[name] * Math.max(1, (this.#ports.snapshots.newest?.size ?? 0) / scalesFrom[name]);
   }
 
   #begin(work: () => Promise<void>): void {

@@ -5,6 +5,7 @@
 import { assert } from '../../proto/assert.ts';
 import type { EventDraft, HealthEvent } from '../../proto/schema/event.ts';
 import { draftEvent } from '../../proto/schema/event-draft.ts';
+import type { KeyStore } from '../kv/key-store.ts';
 import type { CoreState, StateRecord } from './core-state.ts';
 import type { Gap } from './offset-gaps.ts';
 
@@ -23,8 +24,8 @@ export class Change<Used = unknown> {
   trimmedTo: number | null = null;
   /** Set by a restore: the offsets that it skipped. */
   gap: Gap | null = null;
-  /** Set by the last command of a restore: the records to merge into all tables. */
-  restored: readonly StateRecord[] | null = null;
+  /** Set by the last command of a restore: what to merge into all tables. */
+  restored: { readonly records: readonly StateRecord[]; readonly keys: KeyStore } | null = null;
   readonly #markOf: MarkOf;
   #time: string | null = null;
 

@@ -108,7 +108,8 @@ export class Fsm {
       markOf(state, event, timeMs, recurringSilences),
     );
     const fields = applyBody(change, body);
-    if (change.restored !== null) restoreSnapshot(change, stateOf(change.restored));
+    const { restored } = change;
+    if (restored !== null) restoreSnapshot(change, { ...stateOf(restored.records), keys: restored.keys });
     informTables(change);
     const result = { kind: body.kind, index: entry.index, offset: state.events.last, error: null, ...fields };
     if (idempotencyKey !== null) {

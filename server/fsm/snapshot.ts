@@ -20,7 +20,8 @@ export interface StateView {
   readonly index: number;
   readonly term: number;
   readonly events: Readonly<EventCount>;
-  readonly records: readonly StateRecord[];
+  /** Can be read repeatedly. */
+  readonly records: Iterable<StateRecord>;
 }
 
 /** All kinds of records after the header, in the order of a snapshot. */
@@ -30,15 +31,27 @@ export const recordKinds = new Map(
   ),
 );
 
-export function viewState(state: Readonly<State>): StateView {
+export function captureState(state: Readonly<State>): StateView {
   const { index, term, level, elapsedMs } = state;
   const events = { ...state.events };
   const head: StateHead = { index, term, level, elapsedMs, events };
-  const records: StateRecord[] = [['head', { format: stateFormat, ...head }]];
-  for (const [kind, { definition }] of recordKinds) {
-    for (const row of definition.save(state)) records.push([kind, row]);
+  const kinds = Array.from(recordKinds, ([kind, { definition }]) => {
+    const rows = definition.save(state);
+    return [kind, definition.isImmutable ? rows : [...rows]] as const;
+  });
+  function* records(): Generator<StateRecord, void, undefined> {
+    yield ['head', { format: stateFormat, ...head }];
+    for (const [kind, rows] of kinds) for (const row of rows) yield [kind, row];
   }
-  return { index, term, events, records };
+  return { index, term, events, records: { [Symbol.iterator]: records } };
+}
+
+/** As `captureState`, with the records in a list. For small states. */
+export function viewState(
+  state: Readonly<State>,
+): Omit<StateView, 'records'> & { readonly records: readonly StateRecord[] } {
+  const view = captureState(state);
+  return { ...view, records: [...view.records] };
 }
 
 /** Encoded together. This takes one or two milliseconds, and other work can run in between. */
@@ -48,9 +61,11 @@ const pieceBytesMax = 1024 * 1024;
 
 /** The encoded records in pieces, encoded on demand. */
 export function* encodeState(view: StateView): Generator<Uint8Array, void, undefined> {
-  for (let from = 0; from < view.records.length; from += recordsAtOnce) {
-    yield* encodeRecords(view.records.slice(from, from + recordsAtOnce));
+  const records: StateRecord[] = [];
+  for (const record of view.records) {
+    if (records.push(record) === recordsAtOnce) yield* encodeRecords(records.splice(0));
   }
+  if (records.length > 0) yield* encodeRecords(records);
 }
 
 function* encodeRecords(records: readonly StateRecord[]): Generator<Uint8Array, void, undefined> {

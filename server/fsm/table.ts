@@ -32,6 +32,8 @@ export interface RecordDefinition<Own, Row> {
   readonly schema: z.ZodType<Row>;
   /** In the same order on all servers. Rows are encoded later, so commands must replace them and not change them in place. */
   save(state: Readonly<Own>): Iterable<NoInfer<Row>>;
+  /** The result of `save` is not affected by later commands and can be read repeatedly, so it is not copied. For very many rows. */
+  readonly isImmutable?: true;
   load(state: Own, row: Row): void;
   /** Snapshots for operators omit this kind, although the table is restored. */
   readonly isRestored?: false;

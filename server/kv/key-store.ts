@@ -19,7 +19,7 @@ const rowBytes = 200;
 /** Some 15,000 deleted keys keep their own index. Beyond it, the older half shares one. */
 const tombstoneBytesMax = 4 * 1024 * 1024;
 /** A transaction that changes more keys wakes all queries, which is faster than finding theirs. */
-const trackedChangesMax = 10_000;
+export const trackedChangesMax = 10_000;
 const knownIndexesMax = 1_000;
 
 /** What a row counts for the size limit, in bytes. */
@@ -34,12 +34,19 @@ export function keyTopic(key: string): string {
 /** In the order of the keys. */
 export function valuesWithPrefix<Value>(tree: Tree<Value>, prefix: string): Value[] {
   const values: Value[] = [];
-  tree.forRange(prefix, tree.maxKey() ?? '', true, (key, value) => {
-    if (!key.startsWith(prefix)) return { break: true };
-    values.push(value);
-    return undefined;
-  });
+  forEachWithPrefix(tree, prefix, (value) => values.push(value));
   return values;
+}
+
+/** It finds the end of the range first, because looking at each key would take most of the time. */
+function forEachWithPrefix<Value>(tree: Tree<Value>, prefix: string, visit: (value: Value) => void): void {
+  let length = prefix.length;
+  while (prefix.charCodeAt(length - 1) === 0xffff) length--;
+  const end =
+    length === 0
+      ? `${tree.maxKey() ?? ''}\0`
+      : prefix.slice(0, length - 1) + String.fromCharCode(prefix.charCodeAt(length - 1) + 1);
+  if (prefix < end) tree.forRange(prefix, end, false, (_key, value) => void visit(value));
 }
 
 export class KeyStore {
@@ -81,22 +88,31 @@ export class KeyStore {
 
   /** Index of the last write or deletion of a key with this prefix. */
   indexOfPrefix(prefix: string): number {
-    let index = this.#knownIndexes.get(prefix);
-    if (index !== undefined) return index;
-    index = this.floor;
-    for (const { modifyIndex } of valuesWithPrefix(this.#rows, prefix)) index = Math.max(index, modifyIndex);
+    const known = this.#knownIndexes.get(prefix);
+    if (known !== undefined) return known;
+    let index = this.floor;
+    forEachWithPrefix(this.#rows, prefix, ({ modifyIndex }) => {
+      index = Math.max(index, modifyIndex);
+    });
     for (const deleted of valuesWithPrefix(this.#tombstones, prefix)) index = Math.max(index, deleted);
     if (this.#knownIndexes.size >= knownIndexesMax) this.#knownIndexes.clear();
     this.#knownIndexes.set(prefix, index);
     return index;
   }
 
-  /** `rows` already has the changes, which the Raft entry `index` has made. */
-  commit(rows: Tree<KeyRow>, changes: readonly KeyChange[], index: number, indexes: Indexes): void {
+  /** `rows` already has the changes, which the Raft entry `index` has made. `unlistedBytes`: size of deleted rows that are not in `changes`. */
+  commit(
+    rows: Tree<KeyRow>,
+    changes: readonly KeyChange[],
+    index: number,
+    indexes: Indexes,
+    unlistedBytes = 0,
+  ): void {
     this.#rows = rows;
+    this.#bytes -= unlistedBytes;
     if (this.#knownIndexes.size > 0) this.#knownIndexes.clear();
     for (const [before, after] of changes) this.#count(before, after);
-    if (changes.length > trackedChangesMax) {
+    if (changes.length > trackedChangesMax || unlistedBytes > 0) {
       this.#dropTombstones(index);
       indexes.wakeAll();
       return;
@@ -117,6 +133,21 @@ export class KeyStore {
   load(row: KeyRow): void {
     this.#count(this.#rows.get(row.key), row);
     this.#rows.set(row.key, row);
+  }
+
+  /** The rows as they are now. It takes no time: a later write copies the part of the tree that it changes. */
+  frozenRows(): Iterable<KeyRow> {
+    const rows = this.#rows.clone();
+    return { [Symbol.iterator]: () => rows.values() };
+  }
+
+  /** For the rows of a restore, which no client has read yet. They are changed in place, because copies of all would block the thread. */
+  setAllIndexes(index: number): void {
+    this.floor = index;
+    this.#rows.forEachPair((_key, row: { createIndex: number; modifyIndex: number }) => {
+      row.createIndex = index;
+      row.modifyIndex = index;
+    });
   }
 
   tombstones(): Array<[key: string, index: number]> {

@@ -3,7 +3,7 @@ import type { KeyOperation, KeyRow, OperationError, TransactionResult } from '..
 import type { Change } from '../fsm/change.ts';
 import type { StateHead } from '../fsm/core-state.ts';
 import { type ApplyResult, reject } from '../fsm/outcome.ts';
-import { type KeyChange, sizeOf, type Tree, valuesWithPrefix } from './key-store.ts';
+import { type KeyChange, sizeOf, type Tree, trackedChangesMax, valuesWithPrefix } from './key-store.ts';
 import { isOver, type KvState } from './state.ts';
 
 /** Of all `get-tree` operations together. Every server computes them without a pause. */
@@ -25,9 +25,12 @@ export function applyTransaction(
   const needsCopy = operations.length !== 1 || keys.bytes + sizeOf(operations[0]) > bytesMax;
   const transaction = new Transaction(change.state, needsCopy ? keys.rows.clone() : keys.rows, change.index);
   const result = transaction.run(operations);
-  const { rows, changes } = transaction;
-  if (result.errors.length > 0 || changes.length === 0) return result;
-  const growth = changes.reduce((sum, [before, after]) => sum + sizeOf(after) - sizeOf(before), 0);
+  const { rows, changes, unlistedBytes } = transaction;
+  if (result.errors.length > 0 || (changes.length === 0 && unlistedBytes === 0)) return result;
+  const growth = changes.reduce(
+    (sum, [before, after]) => sum + sizeOf(after) - sizeOf(before),
+    -unlistedBytes,
+  );
   const limit = changes.every(isSmallLockChange) ? bytesMax * 1.1 : bytesMax;
   if (growth > 0 && keys.bytes + growth > limit) {
     return reject(
@@ -35,7 +38,7 @@ export function applyTransaction(
       `the key/value store is full: it has ${keys.bytes} of ${bytesMax} bytes, and this write needs ${growth} more. Delete keys, or raise limits.kv_max_store_size on all servers.`,
     );
   }
-  keys.commit(rows, changes, change.index, change.catalog.indexes);
+  keys.commit(rows, changes, change.index, change.catalog.indexes, unlistedBytes);
   return result;
 }
 
@@ -52,6 +55,8 @@ function isSmallLockChange([before, after]: KeyChange): boolean {
 class Transaction {
   readonly rows: Tree<KeyRow>;
   readonly changes: KeyChange[] = [];
+  /** Size of the unlocked rows of very large deleted trees. Listing them in `changes` would block the thread. */
+  unlistedBytes = 0;
   readonly #state: StateHead & KvState;
   readonly #index: number;
   #results: KeyRow[] = [];
@@ -165,7 +170,10 @@ class Transaction {
   #deleteTree(prefix: string): null {
     const rows = valuesWithPrefix(this.rows, prefix);
     if (rows.length > 0) this.rows.deleteRange(prefix, rows.at(-1)!.key, true);
-    for (const row of rows) this.changes.push([row, undefined]);
+    for (const row of rows) {
+      if (rows.length > trackedChangesMax && row.session === '') this.unlistedBytes += sizeOf(row);
+      else this.changes.push([row, undefined]);
+    }
     return null;
   }
 

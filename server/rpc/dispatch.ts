@@ -45,20 +45,22 @@ async function runCall(
     isList ? startRead(clock, () => method.handle(given, request)) : method.handle(given, request);
   if (evaluate(method.runsOn, params, request) === 'any') return handle(params);
   const paramsNow = () => method.paramsForLeader?.(params, Math.round(clock.nowMs() - receivedMs)) ?? params;
-  return context.leader.run({
-    wasForwarded: caller.kind === 'server',
-    idempotency: evaluate(method.idempotency, params, request),
-    local: async ({ raftNode }) => {
-      if (method.readBarrier) await raftNode.readBarrier(evaluate(method.readBarrier, params, request));
-      return handle(paramsNow());
-    },
-    remote: (leader, timeoutMs) =>
-      leader.call(method.name as CallMethod, paramsNow() as never, {
-        timeoutMs,
-        relay,
-        ...caller.credentials,
-      }),
-  });
+  const run = () =>
+    context.leader.run({
+      wasForwarded: caller.kind === 'server',
+      idempotency: evaluate(method.idempotency, params, request),
+      local: async ({ raftNode }) => {
+        if (method.readBarrier) await raftNode.readBarrier(evaluate(method.readBarrier, params, request));
+        return handle(paramsNow());
+      },
+      remote: (leader, timeoutMs) =>
+        leader.call(method.name as CallMethod, paramsNow() as never, {
+          timeoutMs,
+          relay,
+          ...caller.credentials,
+        }),
+    });
+  return method.admit?.(params, request, run) ?? run();
 }
 
 function runMessage(context: MethodContext, method: Named<'messages'>, raw: unknown, peer: RpcPeer): void {

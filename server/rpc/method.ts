@@ -59,6 +59,8 @@ export interface CallDefinition<Params, Answer> extends Routed<Params> {
   readonly idempotency: PerRequest<Params, Idempotency>;
   /** A `filtered` read waits for a slice and can fail with TOO_MANY_READS, unless this returns true. */
   isCheap?(params: Params): boolean;
+  /** Delays a request before it is forwarded to the leader or runs there. Default: it does not wait. */
+  admit?(params: Params, request: MethodRequest, run: () => Promise<unknown>): Promise<unknown>;
   /** Changes the parameters for each attempt on the leader, such as relative times after a wait. Default: unchanged. */
   paramsForLeader?(params: Params, waitedMs: number): Params;
   handle(params: Params, request: MethodRequest): Answer | Promise<Answer>;

@@ -78,7 +78,8 @@ export const httpSettings = {
       key: 'limits.kv_max_store_size',
       description:
         'On servers: maximum size of the key/value store in bytes. A key counts with its name, its value and 200 bytes.',
-      schema: integer(1024 * 1024, 1024 * 1024 * 1024),
+      // Deleting or reading all keys has a step without a pause, which must stay far below the election timeout.
+      schema: integer(1024 * 1024, 256 * 1024 * 1024),
       default: storeBytesDefault,
       reload: 'restart',
     }),

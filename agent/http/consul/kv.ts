@@ -20,12 +20,19 @@ const schemas = lazyImport(() => import('./kv-schemas.ts'));
 
 export const kvRoutes = defineRoutes(schemas, {
   'GET /v1/kv/{key}': { access: { filtered: ['key:read'] }, handler: read, cleansPath: true },
-  'PUT /v1/kv/{key}': { access: 'key:write', handler: put, cleansPath: true, bodyBytesMax: kvBytesMax },
+  'PUT /v1/kv/{key}': {
+    access: 'key:write',
+    handler: put,
+    cleansPath: true,
+    bodyBytesMax: kvBytesMax,
+    queuesUploads: true,
+  },
   'DELETE /v1/kv/{key}': { access: { inHandler: ['key:write'] }, handler: remove, cleansPath: true },
   'PUT /v1/txn': {
     access: { inHandler: ['key:read', 'key:write'] },
     handler: transact,
     bodyBytesMax: kvBytesMax,
+    queuesUploads: true,
   },
 });
 
@@ -92,11 +99,15 @@ async function write(
   operation: KeyOperation,
 ): Promise<ApiResponse<boolean>> {
   checkDatacenter(request.get('dc'), context);
-  const [error] = (await context.rpc.call('kv.write', { operations: [operation] })).errors;
+  const [error] = (await sendWrite(context, [operation])).errors;
   if (error?.kind === 'denied') throw new ExpectedError('PERMISSION_DENIED', error.what);
   // Without Consul's `rpc error making call`: Patroni looks at the beginning of the text.
   if (error?.kind === 'invalid') throw error500(error.what);
   return json<boolean>(error === undefined ? yes : no);
+}
+
+function sendWrite({ rpc, keyWrites }: RouteContext, operations: KeyOperation[]) {
+  return keyWrites.run(operations, () => rpc.call('kv.write', { operations }));
 }
 
 async function transact(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
@@ -106,7 +117,7 @@ async function transact(request: ApiRequest, context: RouteContext): Promise<Api
   const read = operations.some(isWrite)
     ? null
     : await rpc.call('kv.read', { operations, ...readOptions(request) });
-  const { results, errors } = read ?? (await rpc.call('kv.write', { operations }));
+  const { results, errors } = read ?? (await sendWrite(context, operations));
   const isDone = errors.length === 0;
   const body = {
     Results: isDone

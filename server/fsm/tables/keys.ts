@@ -12,7 +12,8 @@ export const keysTable = defineTable({
   records: {
     key: {
       schema: keyRow,
-      save: ({ keys }) => keys.rows.valuesArray(),
+      save: ({ keys }) => keys.frozenRows(),
+      isImmutable: true,
       load: ({ keys }, row) => keys.load(row),
     },
     tombstone: {
@@ -32,8 +33,7 @@ export const keysTable = defineTable({
   },
   /** The saved keys replace all others. They get the index of the restore, so that no index goes back and every `cas` from before fails. */
   restore({ state, index }, saved) {
-    saved.keys.rows.editAll((_key, row) => ({ value: { ...row, createIndex: index, modifyIndex: index } }));
-    saved.keys.floor = index;
+    saved.keys.setAllIndexes(index);
     state.keys = saved.keys;
   },
   commands: {

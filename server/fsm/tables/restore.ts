@@ -9,6 +9,9 @@
 import { z } from 'zod';
 import { assert } from '../../../proto/assert.ts';
 import { decode } from '../../../proto/codec.ts';
+import type { KeyRow } from '../../../proto/rpc.ts';
+import { keyRow } from '../../../proto/schema/rpc/kv.ts';
+import { KeyStore } from '../../kv/key-store.ts';
 import type { Change } from '../change.ts';
 import type { StateHead, StateRecord } from '../core-state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
@@ -20,7 +23,10 @@ export interface PendingRestore {
   pieces: number;
   /** Time of the cluster at the newest piece, in milliseconds. */
   elapsedMs: number;
+  /** All records but the keys. */
   readonly records: StateRecord[];
+  /** Built piece by piece: there can be too many for the last command. */
+  readonly keys: KeyStore;
 }
 
 export interface RestoreState {
@@ -48,7 +54,7 @@ export const restoreTable = defineTable({
         return [{ id, pieces, elapsedMs }];
       },
       load(state, row) {
-        state.pendingRestore = { ...row, records: [] };
+        state.pendingRestore = { ...row, records: [], keys: new KeyStore() };
       },
     },
     staged: {
@@ -57,6 +63,15 @@ export const restoreTable = defineTable({
       load({ pendingRestore }, record) {
         assert(pendingRestore !== null, 'a staged record belongs to a restore');
         pendingRestore.records.push(record);
+      },
+    },
+    stagedKey: {
+      schema: keyRow,
+      save: ({ pendingRestore }) => pendingRestore?.keys.frozenRows() ?? [],
+      isImmutable: true,
+      load({ pendingRestore }, row) {
+        assert(pendingRestore !== null, 'a staged key belongs to a restore');
+        pendingRestore.keys.load(row);
       },
     },
   },
@@ -74,7 +89,7 @@ export const restoreIdleMs = 10 * 60 * 1000;
 /** A repeated `begin` with the same id changes nothing. */
 function applyRestoreBegin({ state }: Change<RestoreState>, { id }: { id: string }): ApplyResult {
   if (state.pendingRestore?.id === id || state.lastRestoreId === id) return unchanged;
-  state.pendingRestore = { id, pieces: 0, elapsedMs: state.elapsedMs, records: [] };
+  state.pendingRestore = { id, pieces: 0, elapsedMs: state.elapsedMs, records: [], keys: new KeyStore() };
   return {};
 }
 
@@ -90,7 +105,10 @@ function applyRestorePiece(
     return reject('BAD_REQUEST', `piece ${pendingRestore.pieces + 1} of the snapshot is missing`);
   }
   if (body.number <= pendingRestore.pieces) return unchanged;
-  for (const record of decode(body.records) as StateRecord[]) pendingRestore.records.push(record);
+  for (const record of decode(body.records) as StateRecord[]) {
+    if (record[0] === 'key') pendingRestore.keys.load(record[1] as KeyRow);
+    else pendingRestore.records.push(record);
+  }
   pendingRestore.pieces = body.number;
   pendingRestore.elapsedMs = state.elapsedMs;
   return {};
@@ -108,7 +126,7 @@ function applyRestoreFinish(change: Change<RestoreState>, body: { id: string; pi
       `only ${pendingRestore.pieces} of ${body.pieces} pieces of the snapshot have arrived`,
     );
   }
-  change.restored = pendingRestore.records;
+  change.restored = pendingRestore;
   state.pendingRestore = null;
   state.lastRestoreId = body.id;
   return {};

@@ -3,6 +3,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock, Random } from '../../../proto/host.ts';
 import type { ServerId } from '../../../proto/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../../proto/rpc.ts';
+import type { KeyWrites } from '../../../proto/slices/key-writes.ts';
 import type { AclReset } from '../../acl/reset-file.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
@@ -25,6 +26,7 @@ export interface MethodContext {
   readonly gossip: GossipView;
   readonly leaderPeriods: LeaderPeriods;
   readonly leader: ForwardToLeader;
+  readonly keyWrites: KeyWrites;
   /** Null while this server is in no cluster. */
   consensus(): Consensus | null;
   leaderTasks(): LeaderTasks | null;

@@ -21,6 +21,7 @@ export const kvMethods = defineMethods(kvRpc, {
     access: 'filtered',
     runsOn: 'leader',
     idempotency: 'notIdempotent',
+    admit: ({ operations }, { context }, run) => context.keyWrites.run(operations, run),
     async handle({ operations }, { consensus, context, caller }) {
       const access = caller.access();
       const errors = deniedOperations(access, operations);

@@ -4,11 +4,11 @@ import { createHash } from 'node:crypto';
 import { encode } from '../../../proto/codec.ts';
 import type { ParamsOf, RpcStreams } from '../../../proto/rpc.ts';
 import { snapshotRpc } from '../../../proto/schema/rpc/snapshots.ts';
-import { filterSliced } from '../../../proto/slices/lists.ts';
-import { iterateSliced, runSliced, startRead } from '../../../proto/slices/scheduler.ts';
+import { iterateSliced, startRead } from '../../../proto/slices/scheduler.ts';
 import { snapshotBytes } from '../../../proto/store/snapshot-file.ts';
 import { timeAt } from '../../availability/read.ts';
 import type { CommandBody } from '../../fsm/command.ts';
+import type { StateRecord } from '../../fsm/core-state.ts';
 import { isRestored, recordsIn } from '../../fsm/restore-snapshot.ts';
 import { encodeState } from '../../fsm/snapshot.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
@@ -46,11 +46,14 @@ async function* save(
     ...snapshotter.capture(),
     time: timeAt(consensus.fsm.state, consensus.now()),
   }));
-  const records = await runSliced(context.clock, filterSliced(view.records, isRestored));
-  // Availability is known until now, however old the last command is.
-  const timeIndex = records.findLastIndex(([kind]) => kind === 'recordTime');
-  if (timeIndex !== -1) records[timeIndex] = ['recordTime', time];
-  const bytes = () => snapshotBytes(header, iterateSliced(context.clock, encodeState({ ...view, records })));
+  function* records(): Generator<StateRecord, void, undefined> {
+    for (const record of view.records) {
+      // Availability is known until now, however old the last command is.
+      if (isRestored(record)) yield record[0] === 'recordTime' ? ['recordTime', time] : record;
+    }
+  }
+  const bytes = () =>
+    snapshotBytes(header, iterateSliced(context.clock, encodeState({ ...view, records: records() })));
   const hash = createHash('sha256');
   let size = 0;
   for await (const part of bytes()) {

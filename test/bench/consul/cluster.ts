@@ -130,7 +130,10 @@ export class Cluster {
 }
 
 /** Runs a benchmark with both clusters, rollcall first. Without Consul, it only prints the reason. */
-export async function withClusters(run: (clusters: readonly Cluster[]) => Promise<void>): Promise<void> {
+export async function withClusters(
+  run: (clusters: readonly Cluster[]) => Promise<void>,
+  options: ClusterOptions = {},
+): Promise<void> {
   const version = checkout ?? spawnSync(consul, ['version'], { encoding: 'utf8' }).stdout?.split('\n')[0];
   if (!version) {
     console.log(`skipped: ${consul} cannot be run; set CONSUL to the path of a Consul binary`);
@@ -139,8 +142,8 @@ export async function withClusters(run: (clusters: readonly Cluster[]) => Promis
   console.log(`${version}, ${machineLine()}`);
   const folder = await mkdtemp(join(tmpdir(), 'rollcall-bench-'));
   const clusters = [
-    new Cluster('rollcall', folder, 17_000),
-    new Cluster(checkout ? 'rollcall' : 'consul', folder, 18_000, { tree: checkout }),
+    new Cluster('rollcall', folder, 17_000, options),
+    new Cluster(checkout ? 'rollcall' : 'consul', folder, 18_000, { ...options, tree: checkout }),
   ];
   try {
     for (const cluster of clusters) await cluster.start();
