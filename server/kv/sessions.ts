@@ -222,9 +222,8 @@ export function endSession(change: Change<KvState>, session: SessionRow, reason:
   change.markChanged('sessions');
   const held = keys.heldBy(id);
   if (held.length === 0) return;
-  const delayMs = Math.min(session.lockDelayNs / 1e6, lockDelayMsMax);
   const changes = held.map((row): KeyChange => {
-    if (delayMs > 0) state.lockDelays.set(row.key, startWait(state, delayMs));
+    startLockDelay(state, row.key, session);
     if (session.behavior === 'delete' && keys.rows.delete(row.key)) return [row, undefined];
     const released = { ...row, session: '', modifyIndex: index };
     keys.rows.set(row.key, released);
@@ -248,6 +247,12 @@ export function endSession(change: Change<KvState>, session: SessionRow, reason:
       Behavior: session.behavior,
     },
   });
+}
+
+/** The holder has lost the lock of this key, and needs time to notice it. */
+export function startLockDelay(state: StateHead & SessionsState, key: string, holder: SessionRow): void {
+  const delayMs = Math.min(holder.lockDelayNs / 1e6, lockDelayMsMax);
+  if (delayMs > 0) state.lockDelays.set(key, startWait(state, delayMs));
 }
 
 export function sessionsOf({ sessions, sessionsOfNode }: SessionsState, node: string): SessionRow[] {

@@ -1,8 +1,10 @@
 /** Reads of keys and of sessions. */
+
 import type { KeyQuery, KeyRow, KeyRows, SessionQuery, SessionRow } from '../../proto/rpc.ts';
 import { forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { tableTopic } from '../fsm/change.ts';
+import { tableIndex } from '../fsm/state.ts';
 import { keyTopic, valuesWithPrefix } from '../kv/key-store.ts';
 import { sessionsOf } from '../kv/sessions.ts';
 import { prefixTopic } from './index-notifier.ts';
@@ -62,6 +64,9 @@ function* namesOf(rows: readonly KeyRow[], prefix: string, separator: string): W
 export const sessionRead: Read<SessionQuery, readonly SessionRow[]> = {
   table: 'session',
   topics: () => [tableTopic('sessions')],
+  // A session does not change while it exists.
+  index: (state, { of, name }) =>
+    (of === 'id' ? state.sessions.get(name)?.createIndex : undefined) ?? tableIndex(state, 'sessions'),
   rows(state, { of, name }) {
     if (of === 'all') return [...state.sessions.values()];
     if (of === 'id') return state.sessions.has(name) ? [state.sessions.get(name)!] : [];

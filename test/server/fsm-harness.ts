@@ -29,6 +29,7 @@ export class FsmHarness {
   readonly events: HealthEvent[] = [];
   timeMs = startMs;
   elapsedMs = 0;
+  #term = 1;
 
   commit<Body extends CommandBody>(
     body: Body,
@@ -43,6 +44,12 @@ export class FsmHarness {
 
   commitMembership(membership: Membership): void {
     this.#append('membership', encode(membership));
+  }
+
+  /** The first entry of a new leader. */
+  beginTerm(): void {
+    this.#term += 1;
+    this.#append('noop', new Uint8Array());
   }
 
   commitRaw(data: unknown): void {
@@ -72,9 +79,9 @@ export class FsmHarness {
     return this.commit({ kind: 'applied.put', v: 1, ...commandOf(plan, { by: 'ann', token: '' }, 'dc1') });
   }
 
-  #append(kind: 'command' | 'membership', data: Uint8Array): CommandResult | null {
+  #append(kind: 'command' | 'membership' | 'noop', data: Uint8Array): CommandResult | null {
     const { index } = this.fsm.state;
-    const applied = this.fsm.apply({ index: index + 1, term: 1, kind, data });
+    const applied = this.fsm.apply({ index: index + 1, term: this.#term, kind, data });
     this.events.push(...applied.events);
     return applied.result;
   }

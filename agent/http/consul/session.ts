@@ -61,7 +61,7 @@ export const sessionRoutes = defineRoutes(schemas, {
 });
 
 async function list(request: ApiRequest, context: RouteContext, query: SessionQuery) {
-  // All sessions share one index. A new one raises the newest index of a result, and an ended one lowers the count.
+  // All lists share one index. A new one raises the newest index of a result, and an ended one lowers the count.
   const { rows, headers } = await readTable(
     context.readers.session,
     request,

@@ -10,6 +10,7 @@ import {
   endSession,
   onSessionEvent,
   type SessionChange,
+  startLockDelay,
 } from '../../kv/sessions.ts';
 import { restart, type SessionsState, wait } from '../../kv/state.ts';
 import { defineTable } from '../table.ts';
@@ -38,12 +39,15 @@ export const sessionsTable = defineTable({
     },
   },
   /**
-   * As in Consul, the saved sessions are back, and newer ones end. It runs before the keys are replaced, so that their locks get an event
-   * and a lock delay. A saved session whose node or check has failed since ends in `onCatalogChange`.
+   * As in Consul, the saved sessions are back, and newer ones end. It runs before the keys are replaced, so that every lock that is lost
+   * gets its lock delay. A saved session whose node or check has failed since ends in `onCatalogChange`.
    */
   restore(change: SessionChange, saved) {
     const { state, index } = change;
     for (const session of [...state.sessions.values()]) {
+      for (const { key } of state.keys.heldBy(session.id)) {
+        if (saved.keys.rows.get(key)?.session !== session.id) startLockDelay(state, key, session);
+      }
       if (!saved.sessions.has(session.id))
         endSession(change, session, { cause: 'operator', text: 'a snapshot was restored' });
     }
