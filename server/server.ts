@@ -14,7 +14,9 @@ import { isReachable } from '../proto/schema/member-report.ts';
 import { startTask } from '../proto/tasks.ts';
 import { formatAddress, parseAddress } from '../proto/text/address.ts';
 import { commandLevels } from '../proto/version.ts';
+import { JwtVerifier } from './acl/jwt-verifier.ts';
 import { aclResetFile } from './acl/reset-file.ts';
+import type { HttpRequester } from './acl/signing-keys.ts';
 import { TokenAccess } from './acl/token-access.ts';
 import { Bootstrap } from './bootstrap.ts';
 import { Consensus, type ConsensusFolders, type ConsensusLimits } from './consensus/consensus.ts';
@@ -65,6 +67,8 @@ export interface ServerPorts {
   readonly transport: (host: TransportHost) => ServerTransport;
   /** Default: no notifications. */
   readonly notify?: NotifyPorts;
+  /** For the `JWKSURL` of auth methods. Default: every request fails. */
+  readonly request?: HttpRequester;
   /** Default: this server enrolls no hosts. */
   readonly authority?: Authority | undefined;
   /** Runs the function at the end of this turn of the event loop, like `setImmediate`. */
@@ -85,6 +89,8 @@ const noNotifications: NotifyPorts = {
   makeReceiver: () => Promise.reject(new Error('there are no receivers')),
   ping: () => Promise.reject(new Error('there is no heartbeat')),
 };
+
+const noRequests: HttpRequester = () => Promise.reject(new Error('there is no HTTP client'));
 
 /** Key of the cluster identity in `meta.json`. */
 const identityKey = 'clusterIdentity';
@@ -142,6 +148,12 @@ export class Server {
       refill: (identity) => this.#replaceDamagedLog(identity),
       stopping: this.#stopping.signal,
       tokens: this.#makeTokenAccess(),
+      jwts: new JwtVerifier({
+        clock,
+        logger: ports.logger,
+        request: ports.request ?? noRequests,
+        stopping: this.#stopping.signal,
+      }),
       aclReset: aclResetFile(ports.disk, ports.folder),
     });
     this.#transport = ports.transport({

@@ -48,6 +48,7 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   'terminal-kit': /^agent\/cli\/top\//,
   'dns-packet': /^agent\/dns\//,
   'net-snmp': /^checks\/snmp\//,
+  jose: /^server\/acl\//,
   nodemailer: /^server\/notify\/receivers\//,
   ws: /^agent\/http\//,
 };

@@ -72,6 +72,11 @@ export class AccessControl {
     return given === '' ? this.#ports.tokens().default : given;
   }
 
+  /** The next request with this secret asks the servers. */
+  forget(secret: string): void {
+    this.#known.delete(hashSecret(secret));
+  }
+
   async #ask(secret: string, key: string, known: Known | undefined): Promise<Access> {
     const { rpc, config, clock } = this.#ports;
     try {

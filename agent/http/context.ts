@@ -41,7 +41,7 @@ export interface HttpContext {
   /** Another object after each reload; null without an HTTPS listener. */
   httpsCertificates(): HttpsCertificates | null;
   /** Null: access control is off. */
-  readonly acl: Pick<AccessControl, 'accessOf' | 'secretFor'> | null;
+  readonly acl: Pick<AccessControl, 'accessOf' | 'secretFor' | 'forget'> | null;
   /** The agent's own tokens; null as `acl`. */
   readonly agentTokens: Pick<AgentTokens, 'set'> | null;
   readonly membership: Membership;

@@ -4,6 +4,7 @@ import { applyRoutes } from './applied/apply.ts';
 import { cronJobRoutes } from './applied/cron-jobs.ts';
 import { targetRoutes } from './applied/targets.ts';
 import { aclRoutes } from './consul/acl.ts';
+import { aclLoginRoutes } from './consul/acl-login.ts';
 import { agentRoutes } from './consul/agent.ts';
 import { agentCheckRoutes } from './consul/agent-checks.ts';
 import { agentHealthRoutes } from './consul/agent-health.ts';
@@ -44,6 +45,7 @@ import { statusPageRoutes } from './ui/status-page.ts';
 export const allRoutes = {
   ...rootRoutes,
   ...aclRoutes,
+  ...aclLoginRoutes,
   ...joinTokenRoutes,
   ...agentRoutes,
   ...agentCheckRoutes,

@@ -1,6 +1,6 @@
 /** The Raft commands that agents send over RPC, and values that occur in commands. All commands are in `server/fsm/tables/`. */
 import { z } from 'zod';
-import { policyInput, tokenInput } from './acl.ts';
+import { authMethodInput, bindingRuleInput, policyInput, roleInput, tokenInput } from './acl.ts';
 import { checkRow, nodeRow, serviceRow } from './catalog.ts';
 import { isCursorName } from './cursor-name.ts';
 
@@ -33,6 +33,17 @@ export const aclCommand = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('acl.token.delete'), v: z.literal(1), accessorId: z.string().max(64) }),
   z.object({ kind: z.literal('acl.policy.put'), v: z.literal(1), policy: policyInput, create: z.boolean() }),
   z.object({ kind: z.literal('acl.policy.delete'), v: z.literal(1), id: z.string().max(64) }),
+  z.object({ kind: z.literal('acl.role.put'), v: z.literal(1), role: roleInput, create: z.boolean() }),
+  z.object({ kind: z.literal('acl.role.delete'), v: z.literal(1), id: z.string().max(64) }),
+  z.object({ kind: z.literal('acl.authMethod.put'), v: z.literal(1), method: authMethodInput }),
+  z.object({ kind: z.literal('acl.authMethod.delete'), v: z.literal(1), name: z.string().max(1_024) }),
+  z.object({
+    kind: z.literal('acl.bindingRule.put'),
+    v: z.literal(1),
+    rule: bindingRuleInput,
+    create: z.boolean(),
+  }),
+  z.object({ kind: z.literal('acl.bindingRule.delete'), v: z.literal(1), id: z.string().max(64) }),
   /** Allowed once, and again if `resetIndex` is the index of the last bootstrap. */
   z.object({ kind: z.literal('acl.bootstrap'), v: z.literal(1), token: tokenInput, resetIndex: count }),
 ]);

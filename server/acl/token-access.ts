@@ -40,10 +40,11 @@ export class TokenAccess {
     }
     const isHere = (datacenters: readonly string[]) =>
       datacenters.length === 0 || datacenters.includes(datacenter);
-    const policies = token.policyIds
+    const holders = [token, ...(token.roleIds ?? []).flatMap((id) => acl.roles.get(id) ?? [])];
+    const policies = [...new Set(holders.flatMap(({ policyIds }) => policyIds))]
       .flatMap((id) => acl.policies.get(id) ?? [])
       .filter((policy) => isHere(policy.datacenters));
-    const identities = identityRules(token, isHere);
+    const identities = holders.flatMap((holder) => identityRules(holder, isHere));
     const key = [...policies.map(({ id, modifyIndex }) => `${id}@${modifyIndex}`).sort(), ...identities];
     return {
       accessorId: token.accessorId,
@@ -81,7 +82,10 @@ export class TokenAccess {
 }
 
 /** What Consul grants to a service identity and to a node identity, and the right of the administrator of an enrolled host. */
-function identityRules(token: AclToken, isHere: (datacenters: readonly string[]) => boolean): PolicyRule[] {
+function identityRules(
+  holder: Pick<AclToken, 'serviceIdentities' | 'nodeIdentities' | 'enrolled'>,
+  isHere: (datacenters: readonly string[]) => boolean,
+): PolicyRule[] {
   const rule = (
     resource: 'node' | 'service' | 'agent',
     name: string,
@@ -89,8 +93,8 @@ function identityRules(token: AclToken, isHere: (datacenters: readonly string[])
   ): PolicyRule => {
     return { resource, name, isPrefix: name === '', access };
   };
-  const services = token.serviceIdentities.filter(({ datacenters }) => isHere(datacenters));
-  const nodes = token.nodeIdentities.filter(({ datacenter }) => isHere([datacenter]));
+  const services = holder.serviceIdentities.filter(({ datacenters }) => isHere(datacenters));
+  const nodes = holder.nodeIdentities.filter(({ datacenter }) => isHere([datacenter]));
   return [
     ...services.flatMap(({ name }) => [
       rule('service', name, 'write'),
@@ -99,6 +103,6 @@ function identityRules(token: AclToken, isHere: (datacenters: readonly string[])
       rule('node', '', 'read'),
     ]),
     ...nodes.flatMap(({ name }) => [rule('node', name, 'write'), rule('service', '', 'read')]),
-    ...(token.enrolled?.purpose === 'admin' ? [rule('agent', token.enrolled.node, 'write')] : []),
+    ...(holder.enrolled?.purpose === 'admin' ? [rule('agent', holder.enrolled.node, 'write')] : []),
   ];
 }

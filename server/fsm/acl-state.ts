@@ -1,7 +1,15 @@
-/** Tokens and policies in the replicated state. Rows are never changed in place. */
+/** Tokens, policies, roles, auth methods and binding rules in the replicated state. Rows are never changed in place. */
 import { anonymousId } from '../../proto/acl/access.ts';
 import { resources, unnamedResources } from '../../proto/acl/permission.ts';
-import type { AclPolicy, AclToken } from '../../proto/schema/acl.ts';
+import type {
+  AclAuthMethod,
+  AclBindingRule,
+  AclPolicy,
+  AclRole,
+  AclToken,
+  Link,
+} from '../../proto/schema/acl.ts';
+import type { Change } from './change.ts';
 
 export interface AclState {
   /** By accessor id. */
@@ -10,11 +18,19 @@ export interface AclState {
   readonly accessors: Map<string, string>;
   /** By id. */
   readonly policies: Map<string, AclPolicy>;
+  /** By id. */
+  readonly roles: Map<string, AclRole>;
+  /** By name. */
+  readonly authMethods: Map<string, AclAuthMethod>;
+  /** By id. */
+  readonly bindingRules: Map<string, AclBindingRule>;
   /** Index of the last bootstrap; 0: none, so the next one is allowed. */
   bootstrapIndex: number;
-  /** Index of the last change of a token or a policy, at least 1. */
+  /** Index of the last change of any row, at least 1. */
   index: number;
 }
+
+export type AclChange = Change<{ acl: AclState }>;
 
 export const managementPolicyId = '00000000-0000-0000-0000-000000000001';
 
@@ -53,6 +69,9 @@ export function emptyAclState(): AclState {
     tokens: new Map([[anonymousId, anonymousToken]]),
     accessors: new Map(),
     policies: new Map([[managementPolicyId, managementPolicy]]),
+    roles: new Map(),
+    authMethods: new Map(),
+    bindingRules: new Map(),
     bootstrapIndex: 0,
     index: 1,
   };
@@ -66,6 +85,27 @@ export function putToken(state: AclState, token: AclToken): void {
 export function removeToken(state: AclState, token: AclToken): void {
   state.tokens.delete(token.accessorId);
   state.accessors.delete(token.secretHash);
+}
+
+/** Policies or roles, by id. */
+type NamedRows = ReadonlyMap<string, { readonly id: string; readonly name: string }>;
+
+export function linkedId(rows: NamedRows, { id, name }: Link): string | undefined {
+  if (id !== '') return rows.get(id)?.id;
+  return [...rows.values()].find((row) => row.name === name)?.id;
+}
+
+/** Each id once. `linkError` must have found none. */
+export function linkedIds(rows: NamedRows, links: readonly Link[]): string[] {
+  return [...new Set(links.map((link) => linkedId(rows, link)!))];
+}
+
+/** Consul's message for the first link to a row that does not exist, or null. */
+export function linkError(rows: NamedRows, links: readonly Link[], what: 'policy' | 'role'): string | null {
+  const unknown = links.find((link) => linkedId(rows, link) === undefined);
+  if (unknown === undefined) return null;
+  const { id, name } = unknown;
+  return `No such ACL ${what} with ${id === '' ? `name ${JSON.stringify(name)}` : `ID ${JSON.stringify(id)}`}`;
 }
 
 /** The tokens that a command has written, for snapshots. */

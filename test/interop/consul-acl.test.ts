@@ -7,6 +7,7 @@ import { shapeOf } from '../agent/http/harness.ts';
 import { until } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { freePort } from '../ports.ts';
+import { signerOf, variable } from '../server/acl/fixtures.ts';
 
 /** Like the ids that Consul generates, these have no valid version digit. */
 const [root = '', accessor = '', shop = '', unknown = ''] = [...'abcd'].map((digit) =>
@@ -14,6 +15,20 @@ const [root = '', accessor = '', shop = '', unknown = ''] = [...'abcd'].map((dig
 );
 const rules = 'service "shop" { policy = "write" }';
 const token = { AccessorID: accessor, SecretID: shop, Policies: [{ Name: 'shop' }] };
+
+const signer = signerOf();
+const method = {
+  Name: 'ci',
+  Type: 'jwt',
+  Description: 'Builds',
+  MaxTokenTTL: '90m',
+  Config: { JWTValidationPubKeys: [signer.pem], JWTSupportedAlgs: ['ES256'], ClaimMappings: { job: 'job' } },
+};
+const rule = { AuthMethod: 'ci', Selector: 'job in value', BindType: 'service', BindName: variable('job') };
+const login = async (claims: object) => ({
+  AuthMethod: 'ci',
+  BearerToken: await signer.sign({ nbf: Math.floor(Date.now() / 1_000), exp: 2 ** 32, ...claims }),
+});
 
 type Request = readonly [secret: string, line: string, body?: object];
 
@@ -35,6 +50,37 @@ const requests: readonly Request[] = [
   [root, 'PUT acl/token', { NodeIdentities: [{ NodeName: 'web-1', Datacenter: 'dc1' }] }],
   [root, 'PUT acl/token', { NodeIdentities: [{ NodeName: '', Datacenter: 'dc1' }] }],
   [root, `DELETE acl/token/${anonymousId}`],
+  [root, 'PUT acl/role', { Name: 'shop', Policies: [{ Name: 'shop' }] }],
+  [root, 'PUT acl/role', { Name: 'shop' }],
+  [root, 'PUT acl/role', { Name: 'other', Policies: [{ Name: 'other' }] }],
+  [root, `PUT acl/role/${unknown}`, { Name: 'other' }],
+  [root, 'PUT acl/token', { Roles: [{ Name: 'shop' }] }],
+  [root, 'PUT acl/token', { Roles: [{ Name: 'other' }] }],
+  [root, 'PUT acl/auth-method', method],
+  [root, 'PUT acl/auth-method/ci', method],
+  [root, 'PUT acl/auth-method', { ...method, Config: {} }],
+  [root, 'PUT acl/auth-method', { ...method, MaxTokenTTL: '1s' }],
+  [root, 'PUT acl/binding-rule', rule],
+  [root, 'PUT acl/binding-rule', { ...rule, AuthMethod: 'other' }],
+  [root, 'PUT acl/binding-rule', { ...rule, BindName: variable('other') }],
+  [root, `PUT acl/binding-rule/${unknown}`, rule],
+  ...[
+    'roles',
+    'role/name/shop',
+    'role/name/other',
+    'auth-method/ci',
+    'auth-method/other',
+    'binding-rules',
+  ].map((path): Request => [root, `GET acl/${path}`]),
+  ['', 'POST acl/login', await login({ job: 'Shop' })],
+  ['', 'POST acl/login', await login({})],
+  ['', 'POST acl/login', { ...(await login({ job: 'shop' })), AuthMethod: 'other' }],
+  ['', 'POST acl/logout'],
+  [root, 'POST acl/logout'],
+  [root, 'GET acl/tokens?authmethod=ci'],
+  [root, 'DELETE acl/auth-method/ci'],
+  [root, 'GET acl/tokens?authmethod=ci'],
+  [root, 'GET acl/binding-rules'],
   ['', 'PUT acl/bootstrap'],
   [unknown, 'GET catalog/nodes'],
   [shop, 'GET acl/token/self'],

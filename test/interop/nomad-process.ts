@@ -13,16 +13,16 @@ export interface Allocation {
 }
 
 export class NomadProcess {
-  readonly #url: string;
+  readonly url: string;
   readonly #process: ResultPromise;
 
   private constructor(url: string, process: ResultPromise) {
-    this.#url = url;
+    this.url = url;
     this.#process = process;
   }
 
-  /** Resolves when it can run jobs. */
-  static async start(folder: string, consulPort: number): Promise<NomadProcess> {
+  /** Resolves when it can run jobs. `consul` has further keys of that block. */
+  static async start(folder: string, consulPort: number, consul: object = {}): Promise<NomadProcess> {
     const ports = { http: await freePort(), rpc: await freePort(), serf: await freePort() };
     const config = {
       ports,
@@ -30,7 +30,7 @@ export class NomadProcess {
       data_dir: join(folder, 'nomad'),
       log_level: 'warn',
       disable_update_check: true,
-      consul: { address: `127.0.0.1:${consulPort}` },
+      consul: { address: `127.0.0.1:${consulPort}`, ...consul },
       client: {
         cpu_total_compute: 4_000,
         options: {
@@ -57,7 +57,7 @@ export class NomadProcess {
 
   /** `path` follows `/v1/`. Throws unless the status is 2xx. */
   async call<T>(method: string, path: string, body?: unknown): Promise<T> {
-    const response = await fetch(`${this.#url}/v1/${path}`, { method, body: JSON.stringify(body) });
+    const response = await fetch(`${this.url}/v1/${path}`, { method, body: JSON.stringify(body) });
     if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`);
     return (await response.json()) as T;
   }

@@ -20,12 +20,13 @@ function listOf(title: string, items: readonly string[]): string {
 }
 
 export function formatToken(token: Token): string {
-  const { Policies = [], ServiceIdentities = [], NodeIdentities = [] } = token;
+  const { Policies = [], Roles = [], ServiceIdentities = [], NodeIdentities = [] } = token;
   const fields = [
     ['AccessorID', token.AccessorID],
     ['SecretID', token.SecretID],
     ['Description', token.Description],
     ['Local', String(token.Local)],
+    ['Auth Method', token.AuthMethod],
     ['Create Time', token.CreateTime],
     ['Expiration Time', token.ExpirationTime],
   ] as const;
@@ -34,6 +35,10 @@ export function formatToken(token: Token): string {
     listOf(
       'Policies',
       Policies.map(({ ID, Name }) => `${ID} - ${Name}`),
+    ),
+    listOf(
+      'Roles',
+      Roles.map(({ ID, Name }) => `${ID} - ${Name}`),
     ),
     listOf(
       'Service Identities',

@@ -1,5 +1,5 @@
 /**
- * HTTP/1.1 requests of receivers and of the heartbeat, with undici. The connection is opened as for checks, so that both have the same
+ * HTTP/1.1 requests of receivers, the heartbeat and auth methods, with undici. The connection is opened as for checks, so that all have the same
  * proxies and CAs, and a name server that hangs cannot block the threads that write the Raft log.
  */
 

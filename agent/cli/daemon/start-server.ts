@@ -16,17 +16,19 @@ import { DeferredGossipView } from './gossip-adapter.ts';
 const tickMs = 100;
 
 /** The code of the receivers, with undici, is only loaded by servers that use it. */
+async function loadHost(context: ServerContext) {
+  return (await import('./receiver-host.ts')).realReceiverHost(() => context.currentConfig().secrets);
+}
+
 function realReceivers(context: ServerContext): Pick<NotifyPorts, 'makeReceiver' | 'ping'> {
-  const loadHost = async () =>
-    (await import('./receiver-host.ts')).realReceiverHost(() => context.currentConfig().secrets);
   return {
     async makeReceiver(config) {
       const { makeReceiver } = await import('../../../server/notify/receivers/index.ts');
-      return makeReceiver(config, await loadHost());
+      return makeReceiver(config, await loadHost(context));
     },
     async ping(url) {
       const { ping } = await import('../../../server/notify/receivers/ping.ts');
-      await ping(url, await loadHost());
+      await ping(url, await loadHost(context));
     },
   };
 }
@@ -102,6 +104,7 @@ export async function startServer(
       return transport;
     },
     notify: { config: () => context.currentConfig().notify, makeReceiver, ping },
+    request: async (request) => (await loadHost(context)).request(request),
     defer: (run) => context.defer(run),
     onHalt: (error) => context.onHalt(error),
   });

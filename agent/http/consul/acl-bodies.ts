@@ -4,8 +4,8 @@ import { anonymousId, anonymousSecret } from '../../../proto/acl/access.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
 import type { Random } from '../../../proto/host.ts';
-import type { TokenInput } from '../../../proto/schema/acl.ts';
-import type { AclCommand } from '../../../proto/schema/command.ts';
+import type { Link, TokenInput } from '../../../proto/schema/acl.ts';
+import type { WireBody } from '../../../proto/schema/command.ts';
 import { duration } from '../../../proto/schema/definitions/fields.ts';
 import { isUuid, makeUuid } from '../../../proto/text/uuid.ts';
 import { parseRules } from '../../acl/parse-rules.ts';
@@ -14,12 +14,12 @@ import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';
 import type { ApiRequest } from '../request.ts';
 
-const text = z.string().optional();
-const anything = z.unknown().optional();
+export const text = z.string().optional();
+export const anything = z.unknown().optional();
 const links = z.array(z.strictObject({ id: text, name: text })).optional();
 
 /** Clients send these keys back as they have read them. They have no effect. */
-const ignoredKeys = {
+export const ignoredKeys = {
   create_time: anything,
   hash: anything,
   create_index: anything,
@@ -28,17 +28,22 @@ const ignoredKeys = {
   partition: anything,
 };
 
-export const tokenBody = z.strictObject({
-  accessor_id: text,
-  secret_id: text,
-  description: text,
+/** What tokens and roles can have. */
+const rightsBody = z.strictObject({
   policies: links,
-  roles: links,
   service_identities: z
     .array(z.strictObject({ service_name: z.string(), datacenters: z.array(z.string()).optional() }))
     .optional(),
   node_identities: z.array(z.strictObject({ node_name: z.string(), datacenter: z.string() })).optional(),
-  templated_policies: anything,
+  templated_policies: z.array(z.unknown()).optional(),
+});
+
+export const tokenBody = z.strictObject({
+  accessor_id: text,
+  secret_id: text,
+  description: text,
+  ...rightsBody.shape,
+  roles: links,
   local: z.boolean().optional(),
   expiration_time: text,
   expiration_ttl: duration.optional(),
@@ -58,6 +63,14 @@ export const policyBody = z.strictObject({
   ...ignoredKeys,
 });
 
+export const roleBody = z.strictObject({
+  id: text,
+  name: text,
+  description: text,
+  ...rightsBody.shape,
+  ...ignoredKeys,
+});
+
 export const bootstrapBody = z.strictObject({ bootstrap_secret: text });
 
 export const agentTokenBody = z.strictObject({ token: z.string().max(1_024) });
@@ -65,10 +78,10 @@ export const agentTokenBody = z.strictObject({ token: z.string().max(1_024) });
 /** In the place of secrets that the servers do not know, because they have only the hash. */
 export const hiddenSecret = '<hidden>';
 
-const expiryMsMin = 60_000;
-const expiryMsMax = 24 * 3_600_000;
+export const expiryMsMin = 60_000;
+export const expiryMsMax = 24 * 3_600_000;
 
-function parse<Schema extends z.ZodType>(
+export function parse<Schema extends z.ZodType>(
   request: ApiRequest,
   what: string,
   schema: Schema,
@@ -97,9 +110,6 @@ export function parseToken(
   if (accessorId !== '' && body.accessor_id && body.accessor_id.toLowerCase() !== accessorId.toLowerCase()) {
     throw new ExpectedError('BAD_REQUEST', 'Bad request: Token Accessor ID in URL and payload do not match');
   }
-  if ((body.roles ?? []).length > 0) {
-    throw error500('Roles are not supported: link the policies to the token');
-  }
   const accessor = accessorId || body.accessor_id || makeUuid(random);
   if (!isUuid(accessor)) throw error500('Invalid Token: AccessorID is not a valid UUID');
   const isUnchanged =
@@ -113,19 +123,33 @@ export function parseToken(
       accessorId: accessor.toLowerCase(),
       secretHash: secret === '' ? null : hashSecret(secret),
       description: body.description ?? '',
-      policies: (body.policies ?? []).map(({ id, name }) => ({ id: id ?? '', name: name ?? '' })),
-      serviceIdentities: (body.service_identities ?? []).map(({ service_name, datacenters }) => ({
-        name: service_name,
-        datacenters: datacenters ?? [],
-      })),
-      nodeIdentities: (body.node_identities ?? []).map(({ node_name, datacenter }) => ({
-        name: node_name,
-        datacenter,
-      })),
+      ...rightsOf(body),
+      roles: linksOf(body.roles),
       local: body.local ?? false,
       // Neither can be changed later, as in Consul.
       expiresInMs: accessorId === '' ? expiryOf(body.expiration_ttl, body.expiration_time, nowMs) : null,
     },
+  };
+}
+
+function linksOf(given: z.output<typeof links> = []): Link[] {
+  return given.map(({ id = '', name = '' }) => ({ id, name }));
+}
+
+function rightsOf(body: z.output<typeof rightsBody>) {
+  if (body.templated_policies?.length) {
+    throw error500('TemplatedPolicies are not supported: use Policies, ServiceIdentities or NodeIdentities');
+  }
+  return {
+    policies: linksOf(body.policies),
+    serviceIdentities: (body.service_identities ?? []).map(({ service_name, datacenters }) => ({
+      name: service_name,
+      datacenters: datacenters ?? [],
+    })),
+    nodeIdentities: (body.node_identities ?? []).map(({ node_name, datacenter }) => ({
+      name: node_name,
+      datacenter,
+    })),
   };
 }
 
@@ -139,35 +163,46 @@ function expiryOf(ttlMs: number | null | undefined, time: string | null | undefi
   return ms;
 }
 
-type PolicyPut = Extract<AclCommand, { kind: 'acl.policy.put' }>;
+/** The id from the path, or a new one if that is ''. */
+export function idOf(what: string, inPath: string, inBody: string | undefined, random: Random): string {
+  if (!inBody || inBody === inPath) return inPath || makeUuid(random);
+  const reason =
+    inPath === ''
+      ? `Cannot specify the ID when creating a new ${what.toLowerCase()}`
+      : `${what} ID in URL and payload do not match`;
+  throw new ExpectedError('BAD_REQUEST', `Bad request: ${reason}`);
+}
+
+export function validName(what: string, name: string | undefined, lengthMax = 128): string {
+  if (!name) throw error500(`Invalid ${what}: no Name is set`);
+  if (/^[\w-]+$/.test(name) && name.length <= lengthMax) return name;
+  throw error500(`Invalid ${what}: invalid Name. Only alphanumeric characters, '-' and '_' are allowed`);
+}
 
 /** `id` '' creates a policy. */
-export function parsePolicy(request: ApiRequest, id: string, random: Random): PolicyPut {
+export function parsePolicy(request: ApiRequest, id: string, random: Random): WireBody<'acl.policy.put'> {
   const body = parse(request, 'Policy', policyBody);
-  if (id !== '' && body.id && body.id !== id) {
-    throw new ExpectedError('BAD_REQUEST', 'Bad request: Policy ID in URL and payload do not match');
-  }
-  if (id === '' && body.id) {
-    throw new ExpectedError('BAD_REQUEST', 'Bad request: Cannot specify the ID when creating a new policy');
-  }
-  const { name, rules } = body;
-  if (!name) throw error500('Invalid Policy: no Name is set');
-  if (!/^[A-Za-z0-9_-]{1,128}$/.test(name)) {
-    throw error500("Invalid Policy: invalid Name. Only alphanumeric characters, '-' and '_' are allowed");
-  }
-  return {
-    kind: 'acl.policy.put',
-    v: 1,
-    create: id === '',
-    policy: {
-      id: id || makeUuid(random),
-      name,
-      description: body.description ?? '',
-      rules: rules ?? '',
-      parsedRules: parseRules(rules ?? ''),
-      datacenters: body.datacenters ?? [],
-    },
+  const policy = {
+    id: idOf('Policy', id, body.id, random),
+    name: validName('Policy', body.name),
+    description: body.description ?? '',
+    rules: body.rules ?? '',
+    parsedRules: parseRules(body.rules ?? ''),
+    datacenters: body.datacenters ?? [],
   };
+  return { kind: 'acl.policy.put', v: 1, create: id === '', policy };
+}
+
+/** `id` '' creates a role. */
+export function parseRole(request: ApiRequest, id: string, random: Random): WireBody<'acl.role.put'> {
+  const body = parse(request, 'Role', roleBody);
+  const role = {
+    id: idOf('Role', id, body.id, random),
+    name: validName('Role', body.name, 256),
+    description: body.description ?? '',
+    ...rightsOf(body),
+  };
+  return { kind: 'acl.role.put', v: 1, create: id === '', role };
 }
 
 export function parseAgentToken(request: ApiRequest): string {

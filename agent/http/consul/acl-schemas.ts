@@ -2,21 +2,29 @@
 import { z } from 'zod';
 import { count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
-import { agentTokenBody, bootstrapBody, policyBody, tokenBody } from './acl-bodies.ts';
+import { agentTokenBody, bootstrapBody, policyBody, roleBody, tokenBody } from './acl-bodies.ts';
 
 const stored = { Hash: text, CreateIndex: count, ModifyIndex: count };
 
-const token = z.object({
+const links = z.array(z.object({ ID: text, Name: text })).optional();
+
+const rights = {
+  Policies: links,
+  ServiceIdentities: z
+    .array(z.object({ ServiceName: text, Datacenters: z.array(text).optional() }))
+    .optional(),
+  NodeIdentities: z.array(z.object({ NodeName: text, Datacenter: text })).optional(),
+};
+
+export const token = z.object({
   AccessorID: text,
   SecretID: text
     .optional()
     .describe('`<hidden>` after the token was created: the servers store only a hash.'),
   Description: text,
-  Policies: z.array(z.object({ ID: text, Name: text })).optional(),
-  ServiceIdentities: z
-    .array(z.object({ ServiceName: text, Datacenters: z.array(text).optional() }))
-    .optional(),
-  NodeIdentities: z.array(z.object({ NodeName: text, Datacenter: text })).optional(),
+  ...rights,
+  Roles: links,
+  AuthMethod: text.optional().describe('Only for the token of a login.'),
   Local: z.boolean(),
   ExpirationTime: text.optional(),
   CreateTime: text,
@@ -39,7 +47,8 @@ const policy = listedPolicy.extend({
 });
 export type Policy = JsonOf<typeof policy>;
 
-const unsupported = { answer: z.array(z.never()) };
+const role = z.object({ ID: text, Name: text, Description: text, ...rights, ...stored });
+export type Role = JsonOf<typeof role>;
 
 const bootstrapToken = token.extend({ ID: text });
 export type BootstrapToken = JsonOf<typeof bootstrapToken>;
@@ -50,7 +59,16 @@ export const operations = {
     body: bootstrapBody,
     answer: bootstrapToken,
   },
-  'GET /v1/acl/tokens': { summary: 'All tokens, without their secrets.', answer: z.array(token) },
+  'GET /v1/acl/tokens': {
+    summary: 'All tokens, without their secrets.',
+    query: {
+      policy: 'Only those with the policy of this id.',
+      role: 'Only those with the role of this id.',
+      authmethod: 'Only those from logins with this auth method.',
+      servicename: 'Only those with this service identity.',
+    },
+    answer: z.array(token),
+  },
   'PUT /v1/acl/token': { summary: 'Create a token.', body: tokenBody, answer: token },
   'GET /v1/acl/token/self': { summary: 'The token of the request.', answer: token },
   'GET /v1/acl/token/{accessor}': { summary: 'One token.', answer: token },
@@ -70,8 +88,14 @@ export const operations = {
     summary: 'Set a token that the agent uses itself: `agent`, `default`, `dns` or `agent_recovery`.',
     body: agentTokenBody,
   },
-  'GET /v1/acl/roles': { summary: 'Always empty: there are no roles.', ...unsupported },
-  'PUT /v1/acl/role': { summary: 'Always fails: there are no roles.' },
-  'GET /v1/acl/auth-methods': { summary: 'Always empty: there are no auth methods.', ...unsupported },
-  'GET /v1/acl/binding-rules': { summary: 'Always empty: there are no binding rules.', ...unsupported },
+  'GET /v1/acl/roles': {
+    summary: 'All roles.',
+    query: { policy: 'Only those with the policy of this id.' },
+    answer: z.array(role),
+  },
+  'PUT /v1/acl/role': { summary: 'Create a role.', body: roleBody, answer: role },
+  'GET /v1/acl/role/{id}': { summary: 'One role.', answer: role },
+  'GET /v1/acl/role/name/{name}': { summary: 'One role by name.', answer: role },
+  'PUT /v1/acl/role/{id}': { summary: 'Change a role.', body: roleBody, answer: role },
+  'DELETE /v1/acl/role/{id}': { summary: 'Delete a role. Its tokens lose it.', answer: z.boolean() },
 } satisfies Operations;

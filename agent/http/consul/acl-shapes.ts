@@ -1,7 +1,8 @@
-/** Tokens and policies in the JSON form of Consul. */
+/** Tokens, policies and roles in the JSON form of Consul. */
 import { createHash } from 'node:crypto';
 import type { RpcCalls } from '../../../proto/rpc.ts';
-import type { ListedPolicy, Policy, Token } from './acl-schemas.ts';
+import type { AclRole } from '../../../proto/schema/acl.ts';
+import type { ListedPolicy, Policy, Role, Token } from './acl-schemas.ts';
 
 type AclList = RpcCalls['acl.list']['answer'];
 export type TokenRow = AclList['tokens'][number];
@@ -12,15 +13,17 @@ function shownIfFilled(key: string, list: readonly unknown[]): Record<string, un
   return list.length === 0 ? {} : { [key]: list };
 }
 
-/** `secret` null: without the key, as in lists. */
-export function shapeToken(row: TokenRow, policies: readonly PolicyRow[], secret: string | null): Token {
-  const links = row.policyIds.map((id) => ({
-    ID: id,
-    Name: policies.find((one) => one.id === id)?.name ?? '',
-  }));
-  const content = {
+/** The rows to which tokens and roles link. */
+type Linked = Pick<AclList, 'policies' | 'roles'>;
+
+function shapeLinks(ids: readonly string[], rows: Linked[keyof Linked]) {
+  return ids.map((id) => ({ ID: id, Name: rows.find((one) => one.id === id)?.name ?? '' }));
+}
+
+function shapeRights(row: TokenRow | AclRole, { policies }: Linked) {
+  return {
     Description: row.description,
-    ...shownIfFilled('Policies', links),
+    ...shownIfFilled('Policies', shapeLinks(row.policyIds, policies)),
     ...shownIfFilled(
       'ServiceIdentities',
       row.serviceIdentities.map(({ name, datacenters }) => ({
@@ -32,7 +35,27 @@ export function shapeToken(row: TokenRow, policies: readonly PolicyRow[], secret
       'NodeIdentities',
       row.nodeIdentities.map(({ name, datacenter }) => ({ NodeName: name, Datacenter: datacenter })),
     ),
+  };
+}
+
+export function shapeRole(row: AclRole, linked: Linked): Role {
+  const content = { Name: row.name, ...shapeRights(row, linked) };
+  return {
+    ID: row.id,
+    ...content,
+    Hash: hashOf(content),
+    CreateIndex: row.createIndex,
+    ModifyIndex: row.modifyIndex,
+  };
+}
+
+/** `secret` null: without the key, as in lists. */
+export function shapeToken(row: TokenRow, linked: Linked, secret: string | null): Token {
+  const content = {
+    ...shapeRights(row, linked),
+    ...shownIfFilled('Roles', shapeLinks(row.roleIds ?? [], linked.roles)),
     Local: row.local,
+    ...(row.login && { AuthMethod: row.login.authMethod }),
   };
   return {
     AccessorID: row.accessorId,

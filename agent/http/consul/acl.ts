@@ -1,23 +1,24 @@
-/** `/v1/acl/…`: tokens and policies, with Consul's messages. Secrets are shown once, when a token is created. */
+/** `/v1/acl/…`: tokens, policies and roles, with Consul's messages. Secrets are shown once, when a token is created. */
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { TokenInput } from '../../../proto/schema/acl.ts';
+import type { AclCommand } from '../../../proto/schema/command.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { secretOf } from '../access/authorize.ts';
-import { rethrowAs500 } from '../consul-errors.ts';
+import { error500, rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type Handler, type Route, type RouteAccess, type RouteContext } from '../route.ts';
-import type { BootstrapToken, ListedPolicy, Policy, Token } from './acl-schemas.ts';
-import { shapeListedPolicy, shapePolicy, shapeToken, type TokenRow } from './acl-shapes.ts';
+import type { BootstrapToken, ListedPolicy, Policy, Role, Token } from './acl-schemas.ts';
+import { shapeListedPolicy, shapePolicy, shapeRole, shapeToken } from './acl-shapes.ts';
 
 const bodies = lazyImport(() => import('./acl-bodies.ts'));
 
 const managementPolicyId = '00000000-0000-0000-0000-000000000001';
 
 /** Without access control, Consul answers all of them with status 401. */
-function aclRoute<Body>(access: RouteAccess, handler: Handler<Body>): Route<Body> {
+export function aclRoute<Body>(access: RouteAccess, handler: Handler<Body>): Route<Body> {
   return {
     access,
     handler: (request, context) => {
@@ -26,8 +27,6 @@ function aclRoute<Body>(access: RouteAccess, handler: Handler<Body>): Route<Body
     },
   };
 }
-
-const emptyList: Handler<never[]> = () => json([], { 'X-Consul-Index': '1' });
 
 const schemas = () => import('./acl-schemas.ts');
 
@@ -47,16 +46,18 @@ export const aclRoutes = defineRoutes(schemas, {
   'PUT /v1/acl/policy/{id}': aclRoute('acl:write', (request, context) =>
     putPolicy(request, context, request.param),
   ),
-  'DELETE /v1/acl/policy/{id}': aclRoute('acl:write', deletePolicy),
+  'DELETE /v1/acl/policy/{id}': aclRoute('acl:write', ({ param }, context) =>
+    deleteRow(context, { kind: 'acl.policy.delete', v: 1, id: param }),
+  ),
   'PUT /v1/agent/token/{kind}': aclRoute('agent:write', setAgentToken),
-  'GET /v1/acl/roles': aclRoute('acl:read', emptyList),
-  'PUT /v1/acl/role': aclRoute('acl:write', () => {
-    throw new ExpectedError('BAD_REQUEST', 'Roles are not supported: link policies to tokens', {
-      status: 500,
-    });
-  }),
-  'GET /v1/acl/auth-methods': aclRoute('acl:read', emptyList),
-  'GET /v1/acl/binding-rules': aclRoute('acl:read', emptyList),
+  'GET /v1/acl/roles': aclRoute('acl:read', listRoles),
+  'PUT /v1/acl/role': aclRoute('acl:write', putRole),
+  'GET /v1/acl/role/{id}': aclRoute('acl:read', showRole),
+  'GET /v1/acl/role/name/{name}': aclRoute('acl:read', showRole),
+  'PUT /v1/acl/role/{id}': aclRoute('acl:write', putRole),
+  'DELETE /v1/acl/role/{id}': aclRoute('acl:write', ({ param }, context) =>
+    deleteRow(context, { kind: 'acl.role.delete', v: 1, id: param }),
+  ),
 });
 
 /** Body `{"BootstrapSecret": UUID}` or none. With the secret of an existing management token, nothing changes. */
@@ -74,9 +75,9 @@ async function bootstrap(request: ApiRequest, context: RouteContext): Promise<Ap
     expiresInMs: null,
   };
   await rpc.call('acl.bootstrap', { token });
-  const { token: row, policies } = await rpc.call('acl.self', { secret });
+  const { token: row, ...linked } = await rpc.call('acl.self', { secret });
   // Older clients read the secret from `ID`.
-  return json({ ID: secret, ...shapeToken(row, policies, secret) });
+  return json({ ID: secret, ...shapeToken(row, linked, secret) });
 }
 
 /** Body `{"Token": SECRET}`. */
@@ -86,8 +87,18 @@ async function setAgentToken(request: ApiRequest, { agentTokens }: RouteContext)
   throw new ExpectedError('NOT_FOUND', `Token ${JSON.stringify(request.param)} is unknown`);
 }
 
-async function read({ rpc }: RouteContext) {
-  const { index, ...lists } = await rpc.call('acl.list', {});
+export async function write({ rpc }: RouteContext, command: AclCommand): Promise<void> {
+  await rpc.call('acl.write', { command }).catch(rethrowAs500);
+}
+
+export async function deleteRow(context: RouteContext, command: AclCommand): Promise<ApiResponse<boolean>> {
+  await write(context, command);
+  return json(true);
+}
+
+/** By default without tokens: logins can make them many. */
+async function read({ rpc }: RouteContext, tokens: { accessorId?: string } = { accessorId: '' }) {
+  const { index, ...lists } = await rpc.call('acl.list', tokens);
   return { ...lists, headers: { 'X-Consul-Index': String(index) } };
 }
 
@@ -96,29 +107,43 @@ function found<Row>(row: Row | undefined): Row {
   return row;
 }
 
-/** `?policy=ID` selects the tokens with this policy. */
+/** Consul has status 403 for unknown tokens and policies, but 404 for other rows. */
+export function foundOr404<Row>(what: string, row: Row | undefined): Row {
+  if (row === undefined) throw new ExpectedError('NOT_FOUND', `Requested ${what} does not exist`);
+  return row;
+}
+
 async function listTokens(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token[]>> {
-  const { tokens, policies, headers } = await read(context);
-  const policy = request.get('policy');
-  const wanted = tokens.filter(({ policyIds }) => policy === '' || policyIds.includes(policy));
+  const { tokens, headers, ...linked } = await read(context, {});
+  const has = (parameter: string, values: ReadonlyArray<string | undefined>) =>
+    request.get(parameter) === '' || values.includes(request.get(parameter));
+  const wanted = tokens.filter(
+    ({ policyIds, roleIds = [], login, serviceIdentities }) =>
+      has('policy', policyIds) &&
+      has('role', roleIds) &&
+      has('authmethod', [login?.authMethod]) &&
+      has(
+        'servicename',
+        serviceIdentities.map(({ name }) => name),
+      ),
+  );
   return json(
-    wanted.map((row) => shapeToken(row, policies, null)),
+    wanted.map((row) => shapeToken(row, linked, null)),
     headers,
   );
 }
 
 async function showToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token>> {
-  const { tokens, policies, headers } = await read(context);
-  const row = found(tokens.find(({ accessorId }) => accessorId === request.param.toLowerCase()));
-  return json(shapeToken(row, policies, (await bodies()).hiddenSecret), headers);
+  const { tokens, headers, ...linked } = await read(context, { accessorId: request.param.toLowerCase() });
+  return json(shapeToken(found(tokens[0]), linked, (await bodies()).hiddenSecret), headers);
 }
 
 /** Every token may read itself. */
 async function ownToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token>> {
   const secret = context.acl!.secretFor(secretOf(request));
   if (secret === '') throw new ExpectedError('TOKEN_UNKNOWN');
-  const { token, policies, index } = await context.rpc.call('acl.self', { secret });
-  return json(shapeToken(token, policies, secret), { 'X-Consul-Index': String(index) });
+  const { token, index, ...linked } = await context.rpc.call('acl.self', { secret });
+  return json(shapeToken(token, linked, secret), { 'X-Consul-Index': String(index) });
 }
 
 /** `PUT /v1/acl/token/ACCESSOR`, and `/clone` after it. */
@@ -141,13 +166,10 @@ async function writeToken(
   create: boolean,
   secret: string,
 ): Promise<ApiResponse<Token>> {
-  const command = { kind: 'acl.token.put', v: 1, token, create } as const;
-  await context.rpc.call('acl.write', { command }).catch(rethrowAs500);
-  const { tokens, policies } = await read(context);
-  return json(shapeToken(found(tokens.find(byAccessor(token.accessorId))), policies, secret));
+  await write(context, { kind: 'acl.token.put', v: 1, token, create });
+  const { tokens, ...linked } = await read(context, { accessorId: token.accessorId });
+  return json(shapeToken(found(tokens[0]), linked, secret));
 }
-
-const byAccessor = (id: string) => (row: TokenRow) => row.accessorId === id;
 
 /** A new token with the same rights; the body may have another description. */
 async function cloneToken(
@@ -156,12 +178,15 @@ async function cloneToken(
   id: string,
 ): Promise<ApiResponse<Token>> {
   const { random, clock } = context;
-  const row = found((await read(context)).tokens.find(byAccessor(id)));
+  const row = found((await read(context, { accessorId: id })).tokens[0]);
+  // The copy would remain after the auth method is deleted.
+  if (row.login !== undefined) throw error500('Cannot clone a token created from an auth method');
   const { token, secret } = (await bodies()).parseToken(request, '', { random, nowMs: clock.wallMs() });
   const copy: TokenInput = {
     ...token,
     description: token.description || row.description,
     policies: row.policyIds.map((policyId) => ({ id: policyId, name: '' })),
+    roles: (row.roleIds ?? []).map((roleId) => ({ id: roleId, name: '' })),
     serviceIdentities: row.serviceIdentities,
     nodeIdentities: row.nodeIdentities,
     local: row.local,
@@ -170,15 +195,13 @@ async function cloneToken(
   return writeToken(context, copy, true, secret);
 }
 
-async function deleteToken(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<boolean>> {
+async function deleteToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<boolean>> {
   const accessorId = request.param.toLowerCase();
   if (accessorId === request.access.accessorId) {
     const message = "Deletion of the request's authorization token is not permitted";
     throw new ExpectedError('BAD_REQUEST', message, { status: 500 });
   }
-  const command = { kind: 'acl.token.delete', v: 1, accessorId } as const;
-  await rpc.call('acl.write', { command }).catch(rethrowAs500);
-  return json(true);
+  return deleteRow(context, { kind: 'acl.token.delete', v: 1, accessorId });
 }
 
 async function listPolicies(
@@ -202,13 +225,40 @@ async function putPolicy(
   id: string,
 ): Promise<ApiResponse<Policy>> {
   const command = (await bodies()).parsePolicy(request, id, context.random);
-  await context.rpc.call('acl.write', { command }).catch(rethrowAs500);
+  await write(context, command);
   const { policies } = await read(context);
   return json(shapePolicy(found(policies.find((row) => row.id === command.policy.id))));
 }
 
-async function deletePolicy(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<boolean>> {
-  const command = { kind: 'acl.policy.delete', v: 1, id: request.param } as const;
-  await rpc.call('acl.write', { command }).catch(rethrowAs500);
-  return json(true);
+async function listRoles(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Role[]>> {
+  const linked = await read(context);
+  const policy = request.get('policy');
+  const wanted = linked.roles.filter(({ policyIds }) => policy === '' || policyIds.includes(policy));
+  return json(
+    wanted.map((row) => shapeRole(row, linked)),
+    linked.headers,
+  );
+}
+
+/** By id, or by name after `/v1/acl/role/name/`. */
+async function showRole(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Role>> {
+  const linked = await read(context);
+  const key = request.path.startsWith('/v1/acl/role/name/') ? 'name' : 'id';
+  const role = linked.roles.find((row) => row[key] === request.param);
+  return json(shapeRole(foundOr404('role', role), linked), linked.headers);
+}
+
+async function putRole(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Role>> {
+  const command = (await bodies()).parseRole(request, request.param, context.random);
+  await write(context, command);
+  const linked = await read(context);
+  return json(
+    shapeRole(
+      foundOr404(
+        'role',
+        linked.roles.find(({ id }) => id === command.role.id),
+      ),
+      linked,
+    ),
+  );
 }

@@ -53,8 +53,13 @@ const asGo: tls.SecureContextOptions = {
 const contexts = new LRUCache<tls.SecureContext, ReadonlyArray<string | undefined>>({ max: 16 });
 
 /** The files are read for every run, so that a renewed certificate is used at once. */
-export async function secureContext({ caFile, certFile, keyFile }: TlsSettings): Promise<tls.SecureContext> {
-  const pems = await trustedPems(caFile);
+export async function secureContext({
+  caFile,
+  caPem,
+  certFile,
+  keyFile,
+}: TlsSettings): Promise<tls.SecureContext> {
+  const pems = caPem ? [caPem, ''] : await trustedPems(caFile);
   const cert = certFile === '' ? undefined : await readText(certFile);
   const key = certFile === '' ? undefined : await readText(keyFile || certFile);
   const texts = [...pems, cert, key];

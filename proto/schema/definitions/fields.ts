@@ -58,6 +58,8 @@ export interface TlsSettings {
   readonly serverName: string;
   readonly skipVerify: boolean;
   readonly caFile: string;
+  /** Trusted authorities in PEM format, in the place of `caFile`. */
+  readonly caPem?: string | undefined;
   readonly certFile: string;
   readonly keyFile: string;
 }

@@ -1,7 +1,15 @@
-/** Tokens and policies. */
+/** Tokens, policies, roles and logins. */
 import { z } from 'zod';
 import type { DefaultPolicy } from '../../acl/authorizer.ts';
-import { type AclPolicy, type AclToken, type PolicyRule, tokenInput } from '../acl.ts';
+import {
+  type AclAuthMethod,
+  type AclBindingRule,
+  type AclPolicy,
+  type AclRole,
+  type AclToken,
+  type PolicyRule,
+  tokenInput,
+} from '../acl.ts';
 import { aclCommand } from '../command.ts';
 import { call, type Nothing, noParams } from './wire.ts';
 
@@ -16,23 +24,43 @@ export interface ResolvedToken {
   readonly expiresMs: number | null;
 }
 
+/** A token with the policies and roles that it has. */
+export interface LinkedToken {
+  readonly index: number;
+  readonly token: Omit<AclToken, 'secretHash'>;
+  readonly policies: ReadonlyArray<Omit<AclPolicy, 'parsedRules'>>;
+  readonly roles: readonly AclRole[];
+}
+
 const bySecret = z.object({ secret: z.string().max(1_024) });
 
 export const aclRpc = {
   /** `secret` '' is the anonymous token. Rejects with TOKEN_UNKNOWN. */
   'acl.resolve': call(bySecret).returns<ResolvedToken>(),
-  /** The token itself, and the policies that it has. Rejects with TOKEN_UNKNOWN. */
-  'acl.self': call(bySecret).returns<{
-    index: number;
-    token: Omit<AclToken, 'secretHash'>;
-    policies: ReadonlyArray<Omit<AclPolicy, 'parsedRules'>>;
-  }>(),
-  /** All tokens and policies according to the leader. */
-  'acl.list': call(noParams).returns<{
+  /** Rejects with TOKEN_UNKNOWN. */
+  'acl.self': call(bySecret).returns<LinkedToken>(),
+  /** All tokens, policies and roles according to the leader. With `accessorId`, only this token, and with '' none. */
+  'acl.list': call(z.object({ accessorId: z.string().optional() })).returns<{
     index: number;
     tokens: ReadonlyArray<Omit<AclToken, 'secretHash'>>;
     policies: ReadonlyArray<Omit<AclPolicy, 'parsedRules'>>;
+    roles: readonly AclRole[];
   }>(),
+  'acl.authMethods': call(noParams).returns<{
+    index: number;
+    methods: readonly AclAuthMethod[];
+    rules: readonly AclBindingRule[];
+  }>(),
+  /** Creates a token for a JWT. Rejects with TOKEN_UNKNOWN for an unknown auth method, with PERMISSION_DENIED, or with BUSY. */
+  'acl.login': call(
+    z.object({
+      authMethod: z.string().max(1_024),
+      jwt: z.string().max(16_384),
+      description: tokenInput.shape.description,
+    }),
+  ).returns<LinkedToken & { secret: string }>(),
+  /** Deletes the token of a login. Rejects with TOKEN_UNKNOWN, or with PERMISSION_DENIED for other tokens. */
+  'acl.logout': call(bySecret).returns<Nothing>(),
   'acl.write': call(z.object({ command: aclCommand })).returns<Nothing>(),
   /** Creates the first management token. Rejects with PERMISSION_DENIED when there was one before. */
   'acl.bootstrap': call(z.object({ token: tokenInput })).returns<Nothing>(),

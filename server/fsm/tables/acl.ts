@@ -1,20 +1,37 @@
-/** Tokens and policies. The messages are Consul's. */
+/** Tokens and policies, with the commands of roles and auth methods from their own files. The messages are Consul's. */
 import { z } from 'zod';
 import { anonymousId } from '../../../proto/acl/access.ts';
-import { type AclToken, aclPolicy, aclToken, type TokenInput } from '../../../proto/schema/acl.ts';
+import {
+  type AclToken,
+  aclAuthMethod,
+  aclBindingRule,
+  aclPolicy,
+  aclRole,
+  aclToken,
+  type TokenInput,
+} from '../../../proto/schema/acl.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import {
+  applyAuthMethodDelete,
+  applyAuthMethodPut,
+  applyBindingRuleDelete,
+  applyBindingRulePut,
+} from '../acl-auth-methods.ts';
+import { applyRoleDelete, applyRolePut } from '../acl-roles.ts';
+import {
+  type AclChange,
   type AclState,
   emptyAclState,
+  linkError,
+  linkedIds,
   managementPolicyId,
   putToken,
   removeToken,
   writtenPolicies,
   writtenTokens,
 } from '../acl-state.ts';
-import type { Change } from '../change.ts';
 import { type ApplyResult, type CommandError, reject, unchanged } from '../outcome.ts';
-import { count, defineTable } from '../table.ts';
+import { count, defineTable, sortedEntries } from '../table.ts';
 
 export const aclTable = defineTable({
   name: 'acl',
@@ -32,6 +49,21 @@ export const aclTable = defineTable({
       schema: aclPolicy,
       save: ({ acl }) => writtenPolicies(acl),
       load: ({ acl }, row) => acl.policies.set(row.id, row),
+    },
+    aclRole: {
+      schema: aclRole,
+      save: ({ acl }) => sortedEntries(acl.roles).map(([, row]) => row),
+      load: ({ acl }, row) => acl.roles.set(row.id, row),
+    },
+    aclAuthMethod: {
+      schema: aclAuthMethod,
+      save: ({ acl }) => sortedEntries(acl.authMethods).map(([, row]) => row),
+      load: ({ acl }, row) => acl.authMethods.set(row.name, row),
+    },
+    aclBindingRule: {
+      schema: aclBindingRule,
+      save: ({ acl }) => sortedEntries(acl.bindingRules).map(([, row]) => row),
+      load: ({ acl }, row) => acl.bindingRules.set(row.id, row),
     },
     aclToken: {
       schema: aclToken,
@@ -55,15 +87,23 @@ export const aclTable = defineTable({
     'acl.token.delete': { level: 1, version: 1, apply: applyTokenDelete },
     'acl.policy.put': { level: 1, version: 1, apply: applyPolicyPut },
     'acl.policy.delete': { level: 1, version: 1, apply: applyPolicyDelete },
+    'acl.role.put': { level: 1, version: 1, apply: applyRolePut },
+    'acl.role.delete': { level: 1, version: 1, apply: applyRoleDelete },
+    'acl.authMethod.put': { level: 1, version: 1, apply: applyAuthMethodPut },
+    'acl.authMethod.delete': { level: 1, version: 1, apply: applyAuthMethodDelete },
+    'acl.bindingRule.put': { level: 1, version: 1, apply: applyBindingRulePut },
+    'acl.bindingRule.delete': { level: 1, version: 1, apply: applyBindingRuleDelete },
+    'acl.login': { level: 1, version: 1, apply: applyLogin },
     'acl.bootstrap': { level: 1, version: 1, apply: applyBootstrap },
   },
 });
 
-type AclChange = Change<{ acl: AclState }>;
-
 /** Further rows are rejected. */
 const tokensMax = 100_000;
 const policiesMax = 10_000;
+/** Logins must leave room for the tokens of operators, and one workload for the others. */
+const loginTokensMax = 50_000;
+const tokensPerJwtMax = 100;
 
 function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.policy.put'>): ApplyResult {
   const { acl } = change.state;
@@ -90,7 +130,7 @@ function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.pol
   return {};
 }
 
-/** Tokens lose the policy. An unknown id is no error, as in Consul. */
+/** Tokens and roles lose the policy. An unknown id is no error, as in Consul. */
 function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delete'>): ApplyResult {
   const { acl } = change.state;
   if (id === managementPolicyId) {
@@ -102,14 +142,22 @@ function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delet
     const policyIds = token.policyIds.filter((other) => other !== id);
     putToken(acl, { ...token, policyIds, modifyIndex: change.index });
   }
+  for (const role of acl.roles.values()) {
+    if (!role.policyIds.includes(id)) continue;
+    const policyIds = role.policyIds.filter((other) => other !== id);
+    acl.roles.set(role.id, { ...role, policyIds, modifyIndex: change.index });
+  }
   acl.index = change.index;
   return {};
 }
 
 /** Also deletes tokens that have expired by both clocks, so that a leader whose wall clock is ahead deletes no valid ones. */
-function applyTokenPut(change: AclChange, { token, create }: WireBody<'acl.token.put'>): ApplyResult {
+function applyTokenPut(
+  change: AclChange,
+  { token, create }: { token: TokenInput; create: boolean },
+): ApplyResult {
   const { acl, elapsedMs } = change.state;
-  for (const row of [...acl.tokens.values()]) {
+  for (const row of acl.tokens.values()) {
     if (row.expiresMs === null || row.expiresMs > change.timeMs) continue;
     const isReplaced = create && (row.accessorId === token.accessorId || row.secretHash === token.secretHash);
     if (isReplaced || (row.expiresElapsedMs ?? 0) <= elapsedMs) {
@@ -130,9 +178,40 @@ function applyTokenPut(change: AclChange, { token, create }: WireBody<'acl.token
   return {};
 }
 
+export interface Login {
+  readonly token: TokenInput;
+  readonly authMethod: string;
+  /** `modifyIndex` of the auth method with which the leader has verified the JWT. */
+  readonly methodIndex: number;
+  readonly jwtHash: string;
+}
+
+function applyLogin(change: AclChange, { token, authMethod, methodIndex, jwtHash }: Login): ApplyResult {
+  const { acl } = change.state;
+  if (acl.authMethods.get(authMethod)?.modifyIndex !== methodIndex) {
+    return reject('BUSY', 'the auth method was changed during the login: try again');
+  }
+  let [all, ofJwt] = [0, 0];
+  for (const { login, expiresMs } of acl.tokens.values()) {
+    if (login === undefined || (expiresMs !== null && expiresMs <= change.timeMs)) continue;
+    all++;
+    if (login.jwtHash === jwtHash) ofJwt++;
+  }
+  if (ofJwt >= tokensPerJwtMax) {
+    return reject('BUSY', `too many tokens for this JWT (limit ${tokensPerJwtMax}): log out first`);
+  }
+  if (all >= loginTokensMax) {
+    return reject('BUSY', `too many tokens from logins (limit ${loginTokensMax}): delete unused ones first`);
+  }
+  const result = applyTokenPut(change, { token, create: true });
+  if (!('error' in result))
+    putToken(acl, { ...acl.tokens.get(token.accessorId)!, login: { authMethod, jwtHash } });
+  return result;
+}
+
 function tokenError(
   acl: AclState,
-  { accessorId, secretHash, policies }: TokenInput,
+  { accessorId, secretHash, policies, roles = [] }: TokenInput,
   before: AclToken | undefined,
   create: boolean,
 ): CommandError | null {
@@ -148,17 +227,8 @@ function tokenError(
   if (create && acl.tokens.size >= tokensMax) {
     return { code: 'BUSY', message: `too many tokens (limit ${tokensMax}): remove one first` };
   }
-  const unknown = policies.find((link) => policyIdOf(acl, link) === undefined);
-  if (unknown === undefined) return null;
-  const { id, name } = unknown;
-  return wrong(
-    `No such ACL policy with ${id === '' ? `name ${JSON.stringify(name)}` : `ID ${JSON.stringify(id)}`}`,
-  );
-}
-
-function policyIdOf(acl: AclState, { id, name }: { id: string; name: string }): string | undefined {
-  if (id !== '') return acl.policies.get(id)?.id;
-  return [...acl.policies.values()].find((policy) => policy.name === name)?.id;
+  const unknown = linkError(acl.policies, policies, 'policy') ?? linkError(acl.roles, roles, 'role');
+  return unknown === null ? null : wrong(unknown);
 }
 
 function store(
@@ -166,13 +236,14 @@ function store(
   input: TokenInput,
   before: AclToken | undefined,
 ) {
-  const { secretHash, policies, expiresInMs, ...rest } = input;
-  const policyIds = policies.map((link) => policyIdOf(acl, link)!);
+  const { secretHash, policies, roles = [], expiresInMs, ...rest } = input;
   putToken(acl, {
     ...rest,
     ...(before?.enrolled && { enrolled: before.enrolled }),
+    ...(before?.login && { login: before.login }),
+    ...(roles.length > 0 && { roleIds: linkedIds(acl.roles, roles) }),
     secretHash: secretHash ?? before?.secretHash ?? '',
-    policyIds: [...new Set(policyIds)],
+    policyIds: linkedIds(acl.policies, policies),
     createdMs: before?.createdMs ?? timeMs,
     expiresMs: expiresInMs === null ? (before?.expiresMs ?? null) : timeMs + expiresInMs,
     createIndex: before?.createIndex ?? index,

@@ -1,14 +1,21 @@
-/** Reads and changes tokens and policies. */
+/** Reads and changes tokens, policies, roles and auth methods, and logs in and out. */
+import { hashSecret } from '../../../proto/acl/secret.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { AclPolicy } from '../../../proto/schema/acl.ts';
-import { aclRpc } from '../../../proto/schema/rpc/acl.ts';
+import { aclRpc, type LinkedToken } from '../../../proto/schema/rpc/acl.ts';
+import { makeUuid } from '../../../proto/text/uuid.ts';
+import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import { requireInitialized } from '../../enrollment/authority.ts';
+import type { AclState } from '../../fsm/acl-state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 
+/** A write that first reads the state. */
+const leaderWrite = { ...leaderRead, idempotency: 'notIdempotent' } as const;
+
 export const aclMethods = defineMethods(aclRpc, {
-  // The secret in the parameters is the proof, here and in `acl.self`.
+  // The secret in the parameters is the proof, here, in `acl.self` and in `acl.logout`.
   'acl.resolve': {
     access: 'anyone',
     ...leaderRead,
@@ -21,29 +28,79 @@ export const aclMethods = defineMethods(aclRpc, {
     ...leaderRead,
     handle: ({ secret }, { context, consensus }) => {
       const { accessorId } = tokensOf(context).resolve(secret);
-      const { tokens, policies, index } = consensus.fsm.state.acl;
-      const { secretHash: _, ...token } = tokens.get(accessorId)!;
-      return {
-        index,
-        token,
-        policies: token.policyIds.flatMap((id) => policies.get(id) ?? []).map(withoutParsed),
-      };
+      return linkedToken(consensus.fsm.state.acl, accessorId);
     },
   },
   'acl.list': {
     access: 'acl:read',
     ...leaderRead,
-    handle: (_, { context, consensus }) => {
+    handle: ({ accessorId }, { context, consensus }) => {
       tokensOf(context);
-      const { tokens, policies, index } = consensus.fsm.state.acl;
+      const { tokens, policies, roles, index } = consensus.fsm.state.acl;
       const nowMs = context.clock.wallMs();
       const isValid = ({ expiresMs }: { expiresMs: number | null }) =>
         expiresMs === null || expiresMs > nowMs;
+      const wanted = accessorId === undefined ? [...tokens.values()] : [tokens.get(accessorId) ?? []].flat();
       return {
         index,
         policies: [...policies.values()].map(withoutParsed),
-        tokens: [...tokens.values()].filter(isValid).map(({ secretHash: _, ...token }) => token),
+        roles: [...roles.values()],
+        tokens: wanted.filter(isValid).map(({ secretHash: _, ...token }) => token),
       };
+    },
+  },
+  'acl.authMethods': {
+    access: 'acl:read',
+    ...leaderRead,
+    handle: (_, { context, consensus }) => {
+      tokensOf(context);
+      const { authMethods, bindingRules, index } = consensus.fsm.state.acl;
+      return { index, methods: [...authMethods.values()], rules: [...bindingRules.values()] };
+    },
+  },
+  // The JWT is the proof.
+  'acl.login': {
+    access: 'anyone',
+    ...leaderWrite,
+    handle: async ({ authMethod, jwt, description }, { context, consensus }) => {
+      tokensOf(context);
+      const method = consensus.fsm.state.acl.authMethods.get(authMethod);
+      if (method === undefined) {
+        throw new ExpectedError(
+          'TOKEN_UNKNOWN',
+          `ACL not found: auth method ${JSON.stringify(authMethod)} not found`,
+        );
+      }
+      const claims = await context.jwts.verify(method, jwt);
+      const secret = makeUuid(context.random);
+      const token = {
+        ...bind(consensus.fsm.state.acl, method, claims, context.datacenter),
+        accessorId: makeUuid(context.random),
+        secretHash: hashSecret(secret),
+        description,
+        local: method.tokenLocality !== 'global',
+        expiresInMs: method.maxTokenTtlMs,
+      };
+      // Without the signature, of which a client can make other valid forms.
+      const jwtHash = hashSecret(jwt.slice(0, jwt.lastIndexOf('.')));
+      const methodIndex = method.modifyIndex;
+      await consensus.raftNode.propose({ kind: 'acl.login', v: 1, token, authMethod, methodIndex, jwtHash });
+      return { ...linkedToken(consensus.fsm.state.acl, token.accessorId), secret };
+    },
+  },
+  'acl.logout': {
+    access: 'anyone',
+    ...leaderWrite,
+    handle: async ({ secret }, { context, consensus }) => {
+      const { accessorId } = tokensOf(context).resolve(secret);
+      if (consensus.fsm.state.acl.tokens.get(accessorId)?.login === undefined) {
+        throw new ExpectedError(
+          'PERMISSION_DENIED',
+          'Permission denied: this token was not created by a login',
+        );
+      }
+      await consensus.raftNode.propose({ kind: 'acl.token.delete', v: 1, accessorId });
+      return {};
     },
   },
   'acl.write': {
@@ -52,6 +109,11 @@ export const aclMethods = defineMethods(aclRpc, {
     idempotency: 'notIdempotent',
     handle: async ({ command }, { context, consensus }) => {
       tokensOf(context);
+      if (command.kind === 'acl.authMethod.put') await context.jwts.checkConfig(command.method.config);
+      if (command.kind === 'acl.bindingRule.put') {
+        await consensus.raftNode.readBarrier('default');
+        checkBindingRule(consensus.fsm.state.acl, command.rule);
+      }
       await consensus.raftNode.propose(command);
       return {};
     },
@@ -85,6 +147,19 @@ function hasToken(context: MethodContext, secret: string): boolean {
     if (!isExpected(error, 'TOKEN_UNKNOWN')) throw error;
     return false;
   }
+}
+
+/** Throws TOKEN_UNKNOWN. */
+function linkedToken({ tokens, policies, roles, index }: AclState, accessorId: string): LinkedToken {
+  const row = tokens.get(accessorId);
+  if (row === undefined) throw new ExpectedError('TOKEN_UNKNOWN');
+  const { secretHash: _, ...token } = row;
+  return {
+    index,
+    token,
+    policies: token.policyIds.flatMap((id) => policies.get(id) ?? []).map(withoutParsed),
+    roles: (token.roleIds ?? []).flatMap((id) => roles.get(id) ?? []),
+  };
 }
 
 function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy, 'parsedRules'> {

@@ -3,6 +3,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock, Random } from '../../../proto/host.ts';
 import type { ServerId } from '../../../proto/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../../proto/rpc.ts';
+import type { JwtVerifier } from '../../acl/jwt-verifier.ts';
 import type { AclReset } from '../../acl/reset-file.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
@@ -43,6 +44,7 @@ export interface MethodContext {
   refill(identity: ClusterIdentity): Promise<void>;
   /** Null while access control is off. */
   readonly tokens: TokenAccess | null;
+  readonly jwts: JwtVerifier;
   /** The file with which an operator allows another bootstrap of access control. */
   readonly aclReset: AclReset;
   /** Null unless this server was set up with `rollcall init` or `rollcall enroll`. */

@@ -102,3 +102,11 @@ test('the recovery token manages this agent without asking a server', async () =
   expect(access.allows('service:write', 'web')).toBe(false);
   expect(state.asked).toEqual([]);
 });
+
+test('a token that is forgotten after its logout is refused before token_ttl has passed', async () => {
+  const { state, accessControl, canRead } = start();
+  await canRead('x');
+  state.failure = 'TOKEN_UNKNOWN';
+  accessControl.forget('x');
+  await expect(canRead('x')).rejects.toThrow('ACL not found');
+});

@@ -65,8 +65,11 @@ const claim = { ...member, address: '', instance: '', runningMs: 0, atMs: 0 };
 
 /** Who is not refused, and valid parameters. What a read returns to a token is tested with its method. */
 const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
+  'acl.authMethods': [managers, {}],
   'acl.bootstrap': [anyone, { token: tokenOf('first') }],
   'acl.list': [managers, {}],
+  'acl.login': [anyone, { authMethod: 'x', jwt: '', description: '' }],
+  'acl.logout': [anyone, { secret: 'x' }],
   'acl.resolve': [anyone, { secret: 'reader' }],
   'acl.self': [anyone, { secret: 'reader' }],
   'acl.write': [managers, { command: { kind: 'acl.policy.delete', v: 1, id: 'x' } }],

@@ -126,7 +126,9 @@ test.each([
   'a blocking query of %s continues when %s, which it does not show, is removed',
   async (path, removed, rules) => {
     const access = new Access(new Authorizer(parseRules(rules), 'allow'), 'id', rules);
-    const api = await startApi({ acl: { accessOf: () => access, secretFor: (given) => given } });
+    const api = await startApi({
+      acl: { accessOf: () => access, forget: () => {}, secretFor: (given) => given },
+    });
     api.server.access = access;
     const register = (Service: string, fields = {}) =>
       api.request('/v1/catalog/register', {

@@ -48,7 +48,7 @@ test.each([
   ['loses its right', async () => new Access(new Authorizer([], 'deny'), 'id', '')],
 ])('the stream ends when its token %s', async (_name, accessOf) => {
   const clock = new VirtualClock();
-  const acl = { accessOf: async () => fullAccess, secretFor: (given: string) => given };
+  const acl = { accessOf: async () => fullAccess, forget: () => {}, secretFor: (given: string) => given };
   const unfollow = vi.fn();
   const api = await startApi({ clock, acl, followLog: () => unfollow });
   const response = await fetch(api.url('/v1/agent/monitor'));

@@ -13,6 +13,7 @@ import {
   viewState,
 } from '../../../../server/fsm/snapshot.ts';
 import { emptyState, type State, type TableName, tableIndex, tables } from '../../../../server/fsm/state.ts';
+import { loginOf, methodOf, roleOf, ruleOf } from '../../acl/fixtures.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from '../../enrollment/fixtures.ts';
 import { checkOf, FsmHarness, put, serviceOf, turned } from '../../fsm-harness.ts';
 import { operatorSettings } from '../operator-settings.ts';
@@ -44,6 +45,10 @@ function filled(): FsmHarness {
   harness.commit({ kind: 'enrollment.enroll', v: 1, ...applicant('gone'), ...tokenFields() });
   harness.commit({ kind: 'node.retire', v: 1, node: 'gone', isLeaving: false });
   for (const body of operatorSettings) harness.commit(body);
+  harness.commit({ kind: 'acl.role.put', v: 1, create: true, role: roleOf('web') });
+  harness.commit({ kind: 'acl.authMethod.put', v: 1, method: methodOf({ JWKSURL: 'http://nomad' }) });
+  harness.commit({ kind: 'acl.bindingRule.put', v: 1, create: true, rule: ruleOf('role', 'web') });
+  harness.commit(loginOf(harness.fsm.state.acl, 'secret', { roles: [{ id: '', name: 'web' }] }));
   harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 1 }, { client: 'c', key: 'k' });
   harness.commit({
     kind: 'leader.elected',

@@ -1,0 +1,129 @@
+/** `/v1/acl/login` and `/logout`, and the auth methods and binding rules that decide which token a login gets. */
+import { ExpectedError } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
+import type { AclAuthMethod, AclBindingRule } from '../../../proto/schema/acl.ts';
+import { formatDuration } from '../../../proto/text/duration.ts';
+import { secretOf } from '../access/authorize.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, json } from '../response.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import { aclRoute, deleteRow, foundOr404, write } from './acl.ts';
+import type { AuthMethod, BindingRule, ListedAuthMethod } from './acl-login-schemas.ts';
+import type { Token } from './acl-schemas.ts';
+import { shapeToken } from './acl-shapes.ts';
+
+const bodies = lazyImport(() => import('./acl-login-bodies.ts'));
+
+export const aclLoginRoutes = defineRoutes(() => import('./acl-login-schemas.ts'), {
+  // The JWT is the proof. A token of the request is ignored: Nomad sends that of its agent.
+  'POST /v1/acl/login': aclRoute('anyone', login),
+  'POST /v1/acl/logout': aclRoute({ inHandler: [] }, logout),
+  'GET /v1/acl/auth-methods': aclRoute('acl:read', async (_, context) => {
+    const { methods, headers } = await read(context);
+    return json(methods.map(shapeListedMethod), headers);
+  }),
+  'PUT /v1/acl/auth-method': aclRoute('acl:write', putMethod),
+  'GET /v1/acl/auth-method/{name}': aclRoute('acl:read', ({ param }, context) => showMethod(context, param)),
+  'PUT /v1/acl/auth-method/{name}': aclRoute('acl:write', putMethod),
+  'DELETE /v1/acl/auth-method/{name}': aclRoute('acl:write', ({ param }, context) =>
+    deleteRow(context, { kind: 'acl.authMethod.delete', v: 1, name: param }),
+  ),
+  'GET /v1/acl/binding-rules': aclRoute('acl:read', listRules),
+  'PUT /v1/acl/binding-rule': aclRoute('acl:write', putRule),
+  'GET /v1/acl/binding-rule/{id}': aclRoute('acl:read', ({ param }, context) => showRule(context, param)),
+  'PUT /v1/acl/binding-rule/{id}': aclRoute('acl:write', putRule),
+  'DELETE /v1/acl/binding-rule/{id}': aclRoute('acl:write', ({ param }, context) =>
+    deleteRow(context, { kind: 'acl.bindingRule.delete', v: 1, id: param }),
+  ),
+});
+
+async function login(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<Token>> {
+  const { token, secret, ...linked } = await rpc.call('acl.login', (await bodies()).parseLogin(request));
+  return json(shapeToken(token, linked, secret));
+}
+
+async function logout(request: ApiRequest, { rpc, acl }: RouteContext): Promise<ApiResponse<boolean>> {
+  // A request without a token must not delete `acl.tokens.default`.
+  const secret = secretOf(request);
+  if (secret === '') throw new ExpectedError('TOKEN_UNKNOWN');
+  await rpc.call('acl.logout', { secret });
+  acl!.forget(secret);
+  return json(true);
+}
+
+async function read({ rpc }: RouteContext) {
+  const { index, methods, rules } = await rpc.call('acl.authMethods', {});
+  return { methods, rules, headers: { 'X-Consul-Index': String(index) } };
+}
+
+async function showMethod(context: RouteContext, name: string): Promise<ApiResponse<AuthMethod>> {
+  const { methods, headers } = await read(context);
+  const row = foundOr404(
+    'auth method',
+    methods.find((method) => method.name === name),
+  );
+  return json({ ...shapeListedMethod(row), Config: row.config }, headers);
+}
+
+async function putMethod(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AuthMethod>> {
+  const command = (await bodies()).parseAuthMethod(request);
+  await write(context, command);
+  return showMethod(context, command.method.name);
+}
+
+async function listRules(request: ApiRequest, context: RouteContext): Promise<ApiResponse<BindingRule[]>> {
+  const { rules, headers } = await read(context);
+  const method = request.get('authmethod');
+  return json(
+    rules.filter(({ authMethod }) => method === '' || authMethod === method).map(shapeRule),
+    headers,
+  );
+}
+
+async function showRule(context: RouteContext, id: string): Promise<ApiResponse<BindingRule>> {
+  const { rules, headers } = await read(context);
+  return json(
+    shapeRule(
+      foundOr404(
+        'binding rule',
+        rules.find((rule) => rule.id === id),
+      ),
+    ),
+    headers,
+  );
+}
+
+async function putRule(request: ApiRequest, context: RouteContext): Promise<ApiResponse<BindingRule>> {
+  const command = (await bodies()).parseBindingRule(request, context.random);
+  const { rule } = command;
+  // A change need not repeat the auth method.
+  rule.authMethod ||= (await read(context)).rules.find(({ id }) => id === rule.id)?.authMethod ?? '';
+  await write(context, command);
+  return showRule(context, rule.id);
+}
+
+function shapeListedMethod(row: AclAuthMethod): ListedAuthMethod {
+  return {
+    Name: row.name,
+    Type: 'jwt',
+    ...(row.displayName !== '' && { DisplayName: row.displayName }),
+    ...(row.description !== '' && { Description: row.description }),
+    ...(row.maxTokenTtlMs !== null && { MaxTokenTTL: formatDuration(row.maxTokenTtlMs) }),
+    ...(row.tokenLocality !== '' && { TokenLocality: row.tokenLocality }),
+    CreateIndex: row.createIndex,
+    ModifyIndex: row.modifyIndex,
+  };
+}
+
+function shapeRule(row: AclBindingRule): BindingRule {
+  return {
+    ID: row.id,
+    Description: row.description,
+    AuthMethod: row.authMethod,
+    Selector: row.selector,
+    BindType: row.bindType,
+    BindName: row.bindName,
+    CreateIndex: row.createIndex,
+    ModifyIndex: row.modifyIndex,
+  };
+}

@@ -1,0 +1,138 @@
+/** Decides from the claims of a verified JWT which identities, roles and policies its token gets. */
+import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
+import { compileFilter, type Filter } from '../../proto/filter/filter.ts';
+import type { AclAuthMethod, BindingRuleInput, JwtConfig, TokenInput } from '../../proto/schema/acl.ts';
+import { type AclState, linkedId } from '../fsm/acl-state.ts';
+
+type Claims = Readonly<Record<string, unknown>>;
+
+/** What selectors see. Claims that the JWT does not have are missing. */
+interface MappedClaims {
+  readonly value: Readonly<Record<string, string>>;
+  readonly list: Readonly<Record<string, readonly string[]>>;
+}
+
+/** For each type: as many as a token may have. */
+const bindingsMax = 100;
+
+const variable = /\$\{\s*value\.([^\s}]+)\s*\}/g;
+const identityName = /^[a-z0-9](?:[a-z0-9_-]{0,254}[a-z0-9])?$/;
+const linkName = /^[\w-]{1,256}$/;
+const validNames = { service: identityName, node: identityName, role: linkName, policy: linkName };
+
+/** Throws BAD_REQUEST for a selector or `BindName` that cannot work. The state machine refuses an unknown auth method. */
+export function checkBindingRule(acl: AclState, rule: BindingRuleInput): void {
+  const config = acl.authMethods.get(rule.authMethod)?.config;
+  if (config === undefined) return;
+  try {
+    compileSelector(rule, config);
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    throw new ExpectedError('BAD_REQUEST', `Invalid Binding Rule: invalid Selector: ${messageOf(error)}`);
+  }
+  const example = Object.fromEntries(Object.values(config.ClaimMappings ?? {}).map((name) => [name, 'x']));
+  const name = boundName(rule, example);
+  if (name !== null && validNames[rule.bindType].test(name)) return;
+  const reason =
+    name === null ? 'has a variable that is not in ClaimMappings' : `is not a valid ${rule.bindType} name`;
+  throw new ExpectedError(
+    'BAD_REQUEST',
+    `Invalid Binding Rule: invalid BindName: ${JSON.stringify(rule.bindName)} ${reason}`,
+  );
+}
+
+/** Roles and policies that do not exist are left out. Throws PERMISSION_DENIED if nothing remains, or if a claim makes a name invalid. */
+export function bind(
+  acl: AclState,
+  { name: authMethod, config }: AclAuthMethod,
+  claims: Claims,
+  datacenter: string,
+): Pick<TokenInput, 'policies' | 'roles' | 'serviceIdentities' | 'nodeIdentities'> {
+  const mapped = mapClaims(claims, config);
+  const names = {
+    service: new Set<string>(),
+    node: new Set<string>(),
+    role: new Set<string>(),
+    policy: new Set<string>(),
+  };
+  for (const rule of acl.bindingRules.values()) {
+    const name =
+      rule.authMethod === authMethod && matches(rule, config, mapped) ? boundName(rule, mapped.value) : null;
+    if (name === null) continue;
+    if (!validNames[rule.bindType].test(name))
+      throw denied(`${JSON.stringify(name)} is not a valid ${rule.bindType} name`);
+    names[rule.bindType].add(name);
+  }
+  // Sorted, because the order of the rules depends on when this server has loaded a snapshot.
+  const sorted = (type: keyof typeof names) => [...names[type]].sort();
+  const existing = (type: 'role' | 'policy', rows: AclState['roles' | 'policies']) =>
+    sorted(type)
+      .map((name) => ({ id: '', name }))
+      .filter((link) => linkedId(rows, link) !== undefined);
+  const rights = {
+    policies: existing('policy', acl.policies),
+    roles: existing('role', acl.roles),
+    serviceIdentities: sorted('service').map((name) => ({ name, datacenters: [] })),
+    nodeIdentities: sorted('node').map((name) => ({ name, datacenter })),
+  };
+  const most = Math.max(...Object.values(rights).map((list) => list.length));
+  if (most > bindingsMax)
+    throw denied(`the binding rules give this JWT more than ${bindingsMax} names of one type`);
+  if (most > 0) return rights;
+  throw denied('no binding rule gives this JWT an identity, or a role or policy that exists');
+}
+
+function denied(reason: string): ExpectedError {
+  return new ExpectedError('PERMISSION_DENIED', `Permission denied: ${reason}`);
+}
+
+function compileSelector({ selector }: BindingRuleInput, { ListClaimMappings = {} }: JwtConfig): Filter {
+  const lists = Object.values(ListClaimMappings).map((name) => [name, 'strings'] as const);
+  return compileFilter(selector, { value: 'texts', list: { fields: Object.fromEntries(lists) } });
+}
+
+/** False also if the selector fails, for example because the auth method no longer maps its list. */
+function matches(rule: BindingRuleInput, config: JwtConfig, mapped: MappedClaims): boolean {
+  try {
+    return compileSelector(rule, config)(mapped);
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return false;
+  }
+}
+
+/** Null if a claim is missing: `shop${value.suffix}` must not become `shop`. Claims are put in lower case, as in Consul. */
+function boundName({ bindName }: BindingRuleInput, values: MappedClaims['value']): string | null {
+  if ([...bindName.matchAll(variable)].some(([, name]) => !Object.hasOwn(values, name!))) return null;
+  return bindName.replace(variable, (_, name: string) => values[name]!.toLowerCase());
+}
+
+function mapClaims(claims: Claims, { ClaimMappings = {}, ListClaimMappings = {} }: JwtConfig): MappedClaims {
+  const map = <Value>(mappings: Record<string, string>, convert: (found: unknown, claim: string) => Value) =>
+    Object.fromEntries(
+      Object.entries(mappings).flatMap(([claim, name]) => {
+        const found = claimAt(claims, claim);
+        return found === undefined || found === null ? [] : [[name, convert(found, claim)] as const];
+      }),
+    );
+  return {
+    value: map(ClaimMappings, textOf),
+    list: map(ListClaimMappings, (found, claim) => [found].flat().map((item) => textOf(item, claim))),
+  };
+}
+
+/** Refuses other types, because a selector with `!=` or `not in` would match if the claim were left out. */
+function textOf(value: unknown, claim: string): string {
+  if (typeof value !== 'object') return String(value);
+  throw denied(`the claim ${JSON.stringify(claim)} is not a string, a number or a boolean`);
+}
+
+/** `claim` is a name, or a JSON pointer (RFC 6901) if it begins with a slash. */
+function claimAt(claims: Claims, claim: string): unknown {
+  const steps = claim.split('/').map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'));
+  return (claim.startsWith('/') ? steps.slice(1) : [claim]).reduce<unknown>(
+    (at, key) =>
+      typeof at === 'object' && at !== null && Object.hasOwn(at, key) ? (at as Claims)[key] : undefined,
+    claims,
+  );
+}

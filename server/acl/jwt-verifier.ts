@@ -1,0 +1,97 @@
+/** Verifies the JWTs of logins. Anybody can send them, so the work for each and the number that wait are limited. */
+import type { JWK, JWTPayload } from 'jose';
+import { ExpectedError, messageOf } from '../../proto/errors.ts';
+import { lazyImport } from '../../proto/lazy-import.ts';
+import type { AclAuthMethod, JwtConfig } from '../../proto/schema/acl.ts';
+import { loadKeys, SigningKeys, type SigningKeysPorts } from './signing-keys.ts';
+
+const loadJose = lazyImport(() => import('jose'));
+
+/** Logins that wait for their signature to be verified. Further ones are refused. */
+const queuedMax = 1_024;
+/** Keys that are tried for one JWT. */
+const attemptsMax = 10;
+/** Both are Consul's defaults: the difference between clocks that is accepted, and how long a JWT without `exp` is valid. */
+const clockSkewSeconds = 60;
+const lifetimeSeconds = 150;
+
+export class JwtVerifier {
+  readonly #ports: SigningKeysPorts;
+  /** A change of an auth method replaces its row, so that its keys are loaded again. */
+  readonly #keys = new WeakMap<AclAuthMethod, SigningKeys>();
+  #queue: Promise<unknown> = Promise.resolve();
+  #queued = 0;
+
+  constructor(ports: SigningKeysPorts) {
+    this.#ports = ports;
+  }
+
+  /** Rejects with BAD_REQUEST if the keys cannot be loaded. */
+  async checkConfig(config: JwtConfig): Promise<void> {
+    await loadKeys(config, this.#ports.request).catch((error: unknown) => {
+      throw new ExpectedError('BAD_REQUEST', `Invalid Auth Method: ${messageOf(error)}`);
+    });
+  }
+
+  /** Resolves with the claims. Rejects with PERMISSION_DENIED and the reason, or with BUSY. */
+  async verify(method: AclAuthMethod, jwt: string): Promise<JWTPayload> {
+    const { decodeProtectedHeader } = await loadJose();
+    const { kid } = await Promise.resolve(jwt).then(decodeProtectedHeader).catch(refuse);
+    const known = this.#keys.get(method) ?? new SigningKeys(method, this.#ports);
+    this.#keys.set(method, known);
+    const keys = await known.find(kid);
+    if (this.#queued >= queuedMax) throw new ExpectedError('BUSY', 'too many logins are waiting');
+    // One at a time: signatures are verified in the thread pool that also writes the Raft log.
+    const verified = this.#queue.then(() => verifyJwt(jwt, keys, method.config, this.#ports.clock.wallMs()));
+    this.#queued++;
+    this.#queue = verified.catch(() => {}).then(() => this.#queued--);
+    return verified.catch(refuse);
+  }
+}
+
+function refuse(error: unknown): never {
+  throw new ExpectedError('PERMISSION_DENIED', `Permission denied: invalid JWT: ${messageOf(error)}`);
+}
+
+async function verifyJwt(
+  jwt: string,
+  keys: readonly JWK[],
+  config: JwtConfig,
+  nowMs: number,
+): Promise<JWTPayload> {
+  const { jwtVerify, errors } = await loadJose();
+  const { JWTSupportedAlgs = [], BoundAudiences = [], BoundIssuer } = config;
+  const options = {
+    algorithms: JWTSupportedAlgs.length === 0 ? ['RS256'] : JWTSupportedAlgs,
+    ...(BoundAudiences.length > 0 && { audience: BoundAudiences }),
+    ...(BoundIssuer && { issuer: BoundIssuer }),
+    clockTolerance: clockSkewSeconds,
+    currentDate: new Date(nowMs),
+  };
+  for (const key of keys.slice(0, attemptsMax)) {
+    const verified = await jwtVerify(jwt, key, options).catch((error: unknown) => {
+      // Other errors say that this key is not the right one, or not of the type that the algorithm needs.
+      const final = [
+        errors.JWTExpired,
+        errors.JWTClaimValidationFailed,
+        errors.JOSEAlgNotAllowed,
+        errors.JWTInvalid,
+        errors.JWSInvalid,
+      ];
+      if (final.some((kind) => error instanceof kind)) throw error;
+      return null;
+    });
+    if (verified === null) continue;
+    const { aud = [], exp, iat = 0, nbf = 0 } = verified.payload;
+    // It was issued for another recipient.
+    if (BoundAudiences.length === 0 && aud?.length !== 0)
+      throw new Error('it has an "aud" claim, but the auth method has no BoundAudiences');
+    if (exp === undefined && Math.max(iat, nbf) + lifetimeSeconds + clockSkewSeconds < nowMs / 1_000) {
+      throw new Error(
+        `without an "exp" claim, it is valid only for ${lifetimeSeconds} s after "iat" or "nbf"`,
+      );
+    }
+    return verified.payload;
+  }
+  throw new Error('no key of the auth method matches the signature');
+}
