@@ -69,6 +69,7 @@ export async function startServer(
       consensus: { tickMs: tickMs * config.raftMultiplier },
       liveness: { reconnectTimeoutMs: config.reconnectTimeoutMs },
       retention: { eventsMax: config.eventsKeptMax, ageMs: config.eventsKeptMs },
+      storeBytesMax: config.storeBytesMax,
       acl: config.acl && {
         defaultPolicy: config.acl.defaultPolicy,
         initialManagement: config.aclTokens.initialManagement || null,
