@@ -28,6 +28,10 @@ const job = `job "shop" {
         args = ["600"]
       }
       consul {}
+      template {
+        data = "{{ key \\"shop/workers\\" }}"
+        destination = "local/workers"
+      }
       service {
         name = "shop"
       }
@@ -36,7 +40,7 @@ const job = `job "shop" {
 }`;
 
 describeWithPeers('Nomad with access control', ['nomad'], () => {
-  test('after `nomad setup consul`, a job logs in, registers its service, and logs out when it stops', async () => {
+  test('after `nomad setup consul`, a job logs in, reads a key, registers its service, and logs out when it stops', async () => {
     const fleet = await TestFleet.create();
     onTestFinished(() => fleet.stop());
     const config = join(fleet.folder, 'acl.yaml');
@@ -51,7 +55,7 @@ describeWithPeers('Nomad with access control', ['nomad'], () => {
         return rows?.length === count && rows;
       });
     await list('acl/policies?', 1);
-    // Only a workload identity can register the service.
+    // Only workload identities can register the service and read the key.
     const policy = await agent.fetch('PUT', `/v1/acl/policy?token=${root}`, policyOf('read'));
     await agent.fetch('PUT', `/v1/acl/token?token=${root}`, {
       SecretID: nomadToken,
@@ -71,8 +75,11 @@ describeWithPeers('Nomad with access control', ['nomad'], () => {
       env: { CONSUL_HTTP_ADDR: agent.url, CONSUL_HTTP_TOKEN: root },
     });
 
+    await agent.fetch('PUT', `/v1/kv/shop/workers?token=${root}`, 4);
     await nomad.run(job);
     await list('catalog/service/shop?', 1);
+    const [allocation] = await nomad.allocations('shop');
+    expect(await nomad.call('GET', `client/fs/cat/${allocation!.ID}?path=main/local/workers`)).toBe(4);
     expect(await list('acl/tokens?authmethod=nomad-workloads', 2)).toEqual(
       expect.arrayContaining([
         expect.objectContaining({ ServiceIdentities: [{ ServiceName: 'shop' }] }),
