@@ -24,6 +24,10 @@ export interface AclState {
   readonly authMethods: Map<string, AclAuthMethod>;
   /** By id. */
   readonly bindingRules: Map<string, AclBindingRule>;
+  /** The number of tokens from logins: of all, and by the hash of the JWT. */
+  readonly logins: { all: number; readonly byJwt: Map<string, number> };
+  /** When a login has last deleted the expired tokens, in whole seconds of the cluster's time. */
+  cleanedSecond: number;
   /** Index of the last bootstrap; 0: none, so the next one is allowed. */
   bootstrapIndex: number;
   /** Index of the last change of any row, at least 1. */
@@ -72,19 +76,33 @@ export function emptyAclState(): AclState {
     roles: new Map(),
     authMethods: new Map(),
     bindingRules: new Map(),
+    logins: { all: 0, byJwt: new Map() },
+    cleanedSecond: 0,
     bootstrapIndex: 0,
     index: 1,
   };
 }
 
 export function putToken(state: AclState, token: AclToken): void {
+  countLogin(state, state.tokens.get(token.accessorId), -1);
+  countLogin(state, token, 1);
   state.tokens.set(token.accessorId, token);
   if (token.secretHash !== '') state.accessors.set(token.secretHash, token.accessorId);
 }
 
 export function removeToken(state: AclState, token: AclToken): void {
+  countLogin(state, state.tokens.get(token.accessorId), -1);
   state.tokens.delete(token.accessorId);
   state.accessors.delete(token.secretHash);
+}
+
+function countLogin({ logins }: AclState, token: AclToken | undefined, step: 1 | -1): void {
+  if (token?.login === undefined) return;
+  const { jwtHash } = token.login;
+  const count = (logins.byJwt.get(jwtHash) ?? 0) + step;
+  if (count === 0) logins.byJwt.delete(jwtHash);
+  else logins.byJwt.set(jwtHash, count);
+  logins.all += step;
 }
 
 /** Policies or roles, by id. */

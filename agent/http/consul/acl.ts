@@ -4,6 +4,8 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { TokenInput } from '../../../proto/schema/acl.ts';
 import type { AclCommand } from '../../../proto/schema/command.ts';
+import { mapSliced } from '../../../proto/slices/lists.ts';
+import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { secretOf } from '../access/authorize.ts';
 import { error500, rethrowAs500 } from '../consul-errors.ts';
@@ -127,10 +129,8 @@ async function listTokens(request: ApiRequest, context: RouteContext): Promise<A
         serviceIdentities.map(({ name }) => name),
       ),
   );
-  return json(
-    wanted.map((row) => shapeToken(row, linked, null)),
-    headers,
-  );
+  const shaped = mapSliced(wanted, (row) => shapeToken(row, linked, null));
+  return json(await runSliced(context.clock, shaped), headers);
 }
 
 async function showToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token>> {

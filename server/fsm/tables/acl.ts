@@ -38,11 +38,13 @@ export const aclTable = defineTable({
   empty: () => ({ acl: emptyAclState() }),
   records: {
     acl: {
-      schema: z.object({ bootstrapIndex: count, index: count }),
-      save: ({ acl: { bootstrapIndex, index } }) => (index === 1 ? [] : [{ bootstrapIndex, index }]),
+      schema: z.object({ bootstrapIndex: count, index: count, cleanedSecond: count.optional() }),
+      save: ({ acl: { bootstrapIndex, index, cleanedSecond } }) =>
+        index === 1 ? [] : [{ bootstrapIndex, index, cleanedSecond }],
       load({ acl }, row) {
         acl.bootstrapIndex = row.bootstrapIndex;
         acl.index = row.index;
+        acl.cleanedSecond = row.cleanedSecond ?? 0;
       },
     },
     aclPolicy: {
@@ -151,21 +153,27 @@ function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delet
   return {};
 }
 
-/** Also deletes tokens that have expired by both clocks, so that a leader whose wall clock is ahead deletes no valid ones. */
-function applyTokenPut(
-  change: AclChange,
-  { token, create }: { token: TokenInput; create: boolean },
-): ApplyResult {
+/** Those that have expired by both clocks, so that a leader whose wall clock is ahead deletes no valid ones. `created` may reuse the ids of one. */
+function deleteExpiredTokens(change: AclChange, created: TokenInput | null): void {
   const { acl, elapsedMs } = change.state;
   for (const row of acl.tokens.values()) {
     if (row.expiresMs === null || row.expiresMs > change.timeMs) continue;
-    const isReplaced = create && (row.accessorId === token.accessorId || row.secretHash === token.secretHash);
+    const isReplaced = row.accessorId === created?.accessorId || row.secretHash === created?.secretHash;
     if (isReplaced || (row.expiresElapsedMs ?? 0) <= elapsedMs) {
       removeToken(acl, row);
       // The command can still be rejected.
       change.markChanged('acl');
     }
   }
+}
+
+function applyTokenPut(change: AclChange, { token, create }: WireBody<'acl.token.put'>): ApplyResult {
+  deleteExpiredTokens(change, create ? token : null);
+  return checkAndStore(change, token, create);
+}
+
+function checkAndStore(change: AclChange, token: TokenInput, create: boolean): ApplyResult {
+  const { acl, elapsedMs } = change.state;
   const before = acl.tokens.get(token.accessorId);
   const isExpired = (before?.expiresMs ?? Number.POSITIVE_INFINITY) <= change.timeMs;
   const error = tokenError(acl, token, isExpired ? undefined : before, create);
@@ -191,19 +199,17 @@ function applyLogin(change: AclChange, { token, authMethod, methodIndex, jwtHash
   if (acl.authMethods.get(authMethod)?.modifyIndex !== methodIndex) {
     return reject('BUSY', 'the auth method was changed during the login: try again');
   }
-  let [all, ofJwt] = [0, 0];
-  for (const { login, expiresMs } of acl.tokens.values()) {
-    if (login === undefined || (expiresMs !== null && expiresMs <= change.timeMs)) continue;
-    all++;
-    if (login.jwtHash === jwtHash) ofJwt++;
-  }
-  if (ofJwt >= tokensPerJwtMax) {
+  // That reads all tokens. For each of many logins at once, it would delay Raft.
+  const second = Math.floor(change.state.elapsedMs / 1_000);
+  if (second !== acl.cleanedSecond) deleteExpiredTokens(change, null);
+  acl.cleanedSecond = second;
+  if ((acl.logins.byJwt.get(jwtHash) ?? 0) >= tokensPerJwtMax) {
     return reject('BUSY', `too many tokens for this JWT (limit ${tokensPerJwtMax}): log out first`);
   }
-  if (all >= loginTokensMax) {
+  if (acl.logins.all >= loginTokensMax) {
     return reject('BUSY', `too many tokens from logins (limit ${loginTokensMax}): delete unused ones first`);
   }
-  const result = applyTokenPut(change, { token, create: true });
+  const result = checkAndStore(change, token, true);
   if (!('error' in result))
     putToken(acl, { ...acl.tokens.get(token.accessorId)!, login: { authMethod, jwtHash } });
   return result;

@@ -1,6 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
 import { anonymousId } from '../../../proto/acl/access.ts';
 import type { TokenInput } from '../../../proto/schema/acl.ts';
+import { putToken } from '../../../server/fsm/acl-state.ts';
+import { encodeState, StateBuilder, viewState } from '../../../server/fsm/snapshot.ts';
 import { loginOf, methodOf, ruleOf } from '../acl/fixtures.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 import { tokenOf } from '../rpc/tokens.ts';
@@ -55,8 +57,18 @@ test('one JWT gets 100 tokens, and more after they have expired and are deleted'
 test('when logins have 50,000 tokens, an operator can still create one', () => {
   login('a');
   const row = acl().tokens.get(tokenOf('a').accessorId)!;
-  for (let n = 1; n < 50_000; n++) acl().tokens.set(`${n}`, row);
+  for (let n = 1; n < 50_000; n++) putToken(acl(), { ...row, accessorId: `${n}` });
   expect(login('b', {}, 'another JWT')).toMatch(/too many tokens from logins/);
   const token = { ...tokenOf('c'), policies: [] };
   expect(harness.commit({ kind: 'acl.token.put', v: 1, create: true, token }).error).toBeNull();
+});
+
+test('a server that loads a snapshot counts the same logins as one that applied the commands', () => {
+  for (const secret of ['a', 'b', 'c']) login(secret, { expiresInMs: 60_000 }, secret);
+  harness.commit({ kind: 'acl.token.put', v: 1, create: false, token: { ...tokenOf('a'), policies: [] } });
+  harness.commit({ kind: 'acl.token.delete', v: 1, accessorId: tokenOf('b').accessorId });
+  const builder = new StateBuilder();
+  for (const piece of encodeState(viewState(harness.fsm.state))) builder.addPiece(piece);
+  expect(builder.finish().acl).toEqual(acl());
+  expect(acl().logins.all).toBe(2);
 });
