@@ -73,7 +73,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'acl.bootstrap': [anyone, { token: tokenOf('first') }],
   'acl.list': [managers, {}],
   'acl.login': [anyone, { authMethod: 'x', jwt: '', description: '' }],
-  'acl.logout': [anyone, { secret: 'x' }],
+  'acl.logout': [anyone, { secret: 'reader' }],
   'acl.resolve': [anyone, { secret: 'reader' }],
   'acl.self': [anyone, { secret: 'reader' }],
   'acl.write': [managers, { command: { kind: 'acl.policy.delete', v: 1, id: 'x' } }],
@@ -236,7 +236,9 @@ async function isAllowed(server: TestServer, method: RpcMethod, peer: RpcPeer): 
     return true;
   } catch (error) {
     if (!isExpected(error)) throw error;
-    if (error.message.includes('bootstrap no longer allowed')) return true;
+    // These refuse the parameters, not the caller.
+    if (/bootstrap no longer allowed|auth method "x" not found|not created by a login/.test(error.message))
+      return true;
     return error.code !== 'PERMISSION_DENIED' && error.code !== 'TOKEN_UNKNOWN';
   }
 }

@@ -2,6 +2,7 @@
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, test, vi } from 'vitest';
 import { openApiDocument } from '../../../../agent/http/openapi/document.ts';
+import { signerOf } from '../../../server/acl/fixtures.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { startApi } from '../harness.ts';
 
@@ -59,6 +60,24 @@ test('the JSON of every GET route of a running agent has the documented form, wi
     cron_jobs: [{ name: 'backup', every: '24h' }],
   });
 
+  const putAcl = async (path: string, body: object) =>
+    (await agent.request('PUT', `/v1/acl/${path}?token=${token}`, body)).json<{ ID: string }>().ID;
+  const Name = values.name;
+  await putAcl('auth-method', {
+    Name,
+    Type: 'jwt',
+    MaxTokenTTL: '1h',
+    Config: { JWTValidationPubKeys: [signerOf().pem] },
+  });
+  const generatedIds: Record<string, string> = {
+    '/v1/acl/role/{id}': await putAcl('role', { Name, Policies: [{ Name }] }),
+    '/v1/acl/binding-rule/{id}': await putAcl('binding-rule', {
+      AuthMethod: Name,
+      BindType: 'role',
+      BindName: Name,
+    }),
+  };
+
   const { paths, components } = (await openApiDocument({ strict: true })) as {
     readonly paths: Record<string, { readonly get?: Operation }>;
     readonly components: object;
@@ -70,7 +89,7 @@ test('the JSON of every GET route of a running agent has the documented form, wi
   for (const [path, { get }] of Object.entries(paths)) {
     const schema = get?.responses[200].content?.['application/json']?.schema;
     if (schema === undefined) continue;
-    const filled = path.replaceAll(/\{(\w+)\}/g, (_, name) => values[name] ?? name);
+    const filled = path.replaceAll(/\{(\w+)\}/g, (_, name) => generatedIds[path] ?? values[name] ?? name);
     const target = `${filled}?token=${token}&${queries[path] ?? ''}`;
     const answer = await agent.request('GET', target);
     const isRight = ajv.compile(JSON.parse(JSON.stringify(schema).replaceAll('"#/', '"api#/')));
