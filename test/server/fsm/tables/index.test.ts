@@ -1,4 +1,5 @@
 /** What must hold for every table. A new table needs a command in `filled`. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { encode } from '../../../../proto/codec.ts';
@@ -13,8 +14,10 @@ import {
   viewState,
 } from '../../../../server/fsm/snapshot.ts';
 import { emptyState, type State, type TableName, tableIndex, tables } from '../../../../server/fsm/state.ts';
+import { loginOf, methodOf, roleOf, ruleOf } from '../../acl/fixtures.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from '../../enrollment/fixtures.ts';
 import { checkOf, FsmHarness, put, serviceOf, turned } from '../../fsm-harness.ts';
+import { operationOf, sessionOf } from '../../kv/fixtures.ts';
 import { operatorSettings } from '../operator-settings.ts';
 
 /** Has records of every kind. */
@@ -32,6 +35,16 @@ function filled(): FsmHarness {
   ]);
   harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: true });
   harness.alive('db-2');
+  for (const id of ['held', 'ended']) {
+    harness.commit({ kind: 'session.create', v: 1, id, session: sessionOf('db-1', { behavior: 'delete' }) });
+    harness.commit({
+      kind: 'kv.write',
+      v: 1,
+      operations: [operationOf('lock', id, { session: id })],
+      bytesMax: 1e6,
+    });
+  }
+  harness.commit({ kind: 'session.destroy', v: 1, id: 'ended' });
   harness.commit({ kind: 'node.left', v: 1, node: 'db-2', life: 1, cause: 'leave' });
   harness.commit({ kind: 'node.reap', v: 1, node: 'db-2', life: 1 });
   const initial = {
@@ -44,6 +57,10 @@ function filled(): FsmHarness {
   harness.commit({ kind: 'enrollment.enroll', v: 1, ...applicant('gone'), ...tokenFields() });
   harness.commit({ kind: 'node.retire', v: 1, node: 'gone', isLeaving: false });
   for (const body of operatorSettings) harness.commit(body);
+  harness.commit({ kind: 'acl.role.put', v: 1, create: true, role: roleOf('web') });
+  harness.commit({ kind: 'acl.authMethod.put', v: 1, method: methodOf({ JWKSURL: 'http://nomad' }) });
+  harness.commit({ kind: 'acl.bindingRule.put', v: 1, create: true, rule: ruleOf('role', 'web') });
+  harness.commit(loginOf(harness.fsm.state.acl, 'secret', { roles: [{ id: '', name: 'web' }] }));
   harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 1 }, { client: 'c', key: 'k' });
   harness.commit({
     kind: 'leader.elected',
@@ -81,6 +98,8 @@ function filled(): FsmHarness {
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
+  // The session would end in a restore while its node is away.
+  harness.fsm.state.restarts.set('db-3', { durationMs: 1, term: 1, endMs: 1, nodeId: 'id-db-3', offset: 1 });
   // It would take 10,000 removed nodes.
   harness.fsm.state.tracks.node.forgottenMs = 1;
   harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });
@@ -159,6 +178,9 @@ test('a restore brings back the rows of every table that is restored, and raises
     'banned',
     'outage',
     'serverWarning',
+    'lockDelay',
+    'restart',
+    'tombstone',
     'earlierProblem',
     'retiringNode',
     'targetAgents',
