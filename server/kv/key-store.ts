@@ -8,7 +8,7 @@ const BTree = sortedBtree.default ?? sortedBtree;
 export type Tree<Value> = sortedBtree.default<string, Value>;
 
 function newTree<Value>(): Tree<Value> {
-  return new BTree<string, Value>(undefined, (a, b) => (a < b ? -1 : a > b ? 1 : 0));
+  return new BTree<string, Value>(undefined, (a, b) => (a < b ? -1 : a === b ? 0 : 1));
 }
 
 /** A write or a deletion; both rows have the same key. */
@@ -141,7 +141,10 @@ export class KeyStore {
     return { [Symbol.iterator]: () => rows.values() };
   }
 
-  /** For the rows of a restore, which no client has read yet. They are changed in place, because copies of all would block the thread. */
+  /**
+   * For the rows of a restore, which no client has read yet. They are changed in place, because copies of all would block the thread. A snapshot
+   * that is being written may get the new indexes, which is harmless: the same command follows it in the log.
+   */
   setAllIndexes(index: number): void {
     this.floor = index;
     this.#rows.forEachPair((_key, row: { createIndex: number; modifyIndex: number }) => {

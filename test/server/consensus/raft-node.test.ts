@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
+import { operationOf } from '../kv/fixtures.ts';
 
 const idempotencyKey = null;
 
@@ -97,6 +98,19 @@ test('many commands share few flushes', async () => {
   );
   await until(cluster, Promise.all(writes));
   expect(trips).toBeLessThan(10);
+});
+
+test('large committed entries are applied one per turn, so that other work runs in between', async () => {
+  const cluster = new TestCluster('large entries');
+  const leader = await cluster.grow(1);
+  const { raftNode, fsm } = leader.consensus;
+  const writes = ['a', 'b', 'c'].map(async (key) => {
+    const operations = [operationOf('set', key, { value: 'x'.repeat(300_000) })];
+    await raftNode.propose({ kind: 'kv.write', v: 1, operations, bytesMax: 2 ** 30 });
+    return fsm.state.keys.rows.size;
+  });
+  const [appliedAtFirstAnswer] = await until(cluster, Promise.all(writes));
+  expect(appliedAtFirstAnswer).toBeLessThan(3);
 });
 
 test('a leader that stepped down reports roughly when it last had a quorum', async () => {

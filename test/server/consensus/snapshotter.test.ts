@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { SnapshotMeta } from '../../../proto/raft.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
@@ -81,6 +81,20 @@ test('a snapshot is taken when the log has grown: events are flushed, the file i
   await snapshotter.stop();
   expect(calls).toEqual(['events on disk', 'compact to 3']);
   expect(snapshots.newest?.header).toMatchObject({ lastOffset: 3, clusterId: 'cluster', meta: { index: 3 } });
+});
+
+test.each([
+  ['entries', { entriesMax: 2 }, 48],
+  ['bytes', { bytesMax: 20 }, 384],
+])('after a large snapshot, the next one waits for more %s', async (_, limits, sizeMiB) => {
+  const { snapshotter, snapshots } = await make(filledHarness().fsm, undefined, limits);
+  vi.spyOn(snapshots, 'newest', 'get').mockReturnValue({ size: sizeMiB * 1024 * 1024 } as never);
+  const entry = { index: 3, term: 1, kind: 'noop' as const, data: new Uint8Array(10) };
+  snapshotter.applied(Array(5).fill(entry));
+  expect(calls).toEqual([]);
+  snapshotter.applied([entry]);
+  await snapshotter.stop();
+  expect(calls).toContain('compact to 3');
 });
 
 test('a snapshot of the leader replaces the log and the state while Raft is paused', async () => {

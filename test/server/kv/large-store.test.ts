@@ -1,0 +1,65 @@
+import fc from 'fast-check';
+import { expect, test, vi } from 'vitest';
+import { captureState, encodeState, stateOf, viewState } from '../../../server/fsm/snapshot.ts';
+import { KeyStore, sizeOf, trackedChangesMax, valuesWithPrefix } from '../../../server/kv/key-store.ts';
+import { operationOf as op } from './fixtures.ts';
+import { KvHarness } from './harness.ts';
+
+function filled(count: number): KvHarness {
+  const harness = new KvHarness();
+  harness.write(...Array.from({ length: count }, (_, number) => op('set', `tree/${number}`, { value: 'x' })));
+  return harness;
+}
+
+test('a prefix selects exactly the keys that begin with it', () => {
+  const text = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\ufffe', '\uffff'), maxLength: 3 });
+  fc.assert(
+    fc.property(fc.uniqueArray(text, { maxLength: 60 }), text, (keys, prefix) => {
+      const { rows } = new KeyStore();
+      for (const key of keys) rows.set(key, key as never);
+      expect(valuesWithPrefix(rows, prefix)).toEqual(keys.filter((key) => key.startsWith(prefix)).sort());
+    }),
+    { seed: 1, numRuns: 500 },
+  );
+});
+
+test('a captured state reads its keys only when it is encoded, and later commands do not change it', () => {
+  const harness = filled(3_000);
+  const before = [...encodeState(viewState(harness.fsm.state))];
+  const values = vi.spyOn(Object.getPrototypeOf(harness.keys.rows), 'values');
+  const view = captureState(harness.fsm.state);
+  expect(values).not.toHaveBeenCalled();
+  values.mockRestore();
+  for (const operation of [op('set', 'tree/7'), op('set', 'new'), op('delete', 'tree/900')])
+    harness.write(operation);
+  for (const prefix of ['tree/2', 'tree/11', '']) harness.write(op('delete-tree', prefix));
+  for (const _ of [1, 2])
+    expect(Buffer.concat([...encodeState(view)]).equals(Buffer.concat(before))).toBe(true);
+});
+
+test('the deletion of a very large tree frees its size and its locks', () => {
+  const harness = filled(trackedChangesMax + 1);
+  harness.create('holder');
+  harness.acquire('tree/5', 'holder');
+  harness.write(op('delete-tree', 'tree/'), op('set', 'tree/new', { value: 'x' }));
+  expect(harness.keys.bytes).toBe(sizeOf(harness.keys.rows.get('tree/new')));
+  expect([...harness.keys.holders()]).toEqual([]);
+});
+
+test('the last command of a restore loads no keys, also at a server that has started from a snapshot before it', () => {
+  const harness = filled(1_200);
+  const pieces = [...encodeState(captureState(harness.fsm.state))];
+  harness.write(op('delete-tree', ''));
+  harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
+  for (const [at, records] of pieces.entries()) {
+    harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: at + 1, records });
+    harness.fsm.replace(stateOf(structuredClone(viewState(harness.fsm.state).records)));
+  }
+  expect(harness.keys.rows.size).toBe(0);
+  const load = vi.spyOn(KeyStore.prototype, 'load');
+  const { index } = harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: pieces.length });
+  expect(load).not.toHaveBeenCalled();
+  load.mockRestore();
+  expect(harness.keys.rows.size).toBe(1_200);
+  expect(harness.keys.rows.get('tree/1199')).toMatchObject({ createIndex: index, modifyIndex: index });
+});
