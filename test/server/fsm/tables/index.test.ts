@@ -103,7 +103,8 @@ function filled(): FsmHarness {
   // It would take 10,000 removed nodes.
   harness.fsm.state.tracks.node.forgottenMs = 1;
   harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });
-  harness.commit({ kind: 'restore.piece', v: 1, id: 'next', number: 1, records: bytesOf(emptyState('log')) });
+  const staged = { ...emptyState('log'), keys: harness.fsm.state.keys };
+  harness.commit({ kind: 'restore.piece', v: 1, id: 'next', number: 1, records: bytesOf(staged) });
   return harness;
 }
 
