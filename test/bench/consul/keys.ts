@@ -5,7 +5,10 @@
  *     npm run build && node dist/test/bench/consul/keys.js [rounds = 3] [seconds = 2] [keys = 200000]
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { cpuMs, rssMiB } from '../support/figures.ts';
+import { fileURLToPath } from 'node:url';
+import { nodeFlagsOfService } from '../service-flags.ts';
+import { cpuMs, median, rssMiB } from '../support/figures.ts';
+import { Program, until } from '../support/program.ts';
 import { runLoad } from '../support/raw-client.ts';
 import { type Agent, alternate, type Cluster, host, printLoad, printRatio, withClusters } from './cluster.ts';
 import { getRequest, keyName, loadKeys, putRequest } from './key-requests.ts';
@@ -38,6 +41,21 @@ async function measure(cluster: Cluster, { port }: Agent, request: () => string)
   return { ...result, cpuUs: ((usedMs() - beforeMs) * 1_000) / result.answers };
 }
 
+async function printBareReads(): Promise<void> {
+  const port = 17_900;
+  const script = fileURLToPath(new URL('bare-key-server.js', import.meta.url));
+  const program = new Program(process.execPath, [...nodeFlagsOfService(), script, String(port)]);
+  await until('the bare server answers', () => fetch(`http://${host}:${port}`));
+  const rates: number[] = [];
+  while (rates.length <= rounds) {
+    rates.push(
+      (await runLoad({ host, port, clients: 64, durationMs: seconds * 1_000, request: read })).perSecond,
+    );
+  }
+  await program.stop();
+  console.log(`reads at a bare HTTP server of Node.js: ${Math.round(median(rates.slice(1)))}/s`);
+}
+
 await withClusters(
   async (clusters) => {
     for (const cluster of clusters) {
@@ -59,6 +77,7 @@ await withClusters(
       printRatio(`${what}, CPU time of all agents per request`, ' µs', times);
     }
     await printMemory(clusters, 'after these requests');
+    await printBareReads();
   },
   { clients: 1 },
 );

@@ -188,6 +188,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'forgottenTracks',
     'restoring',
     'staged',
+    'stagedKey',
   ]);
   expect(changedTables(harness)).toHaveLength(tables.length);
 });
