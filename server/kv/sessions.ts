@@ -4,7 +4,7 @@
  *     destroyed, or not renewed for 2 × TTL                ends
  *     one of its checks is critical, stale or removed      ends; `node.failed` makes `serfHealth` critical
  *     its node is removed, or leaves for good              ends
- *     its agent is shut down                               ends unless the agent is back, with the checks, within `restartMs`
+ *     its agent is shut down                               ends unless the agent is back within `restartMs`, and the checks within as much again
  */
 
 import type { SessionDraft, SessionRow } from '../../proto/rpc.ts';
@@ -20,8 +20,8 @@ import type { ProblemsState } from '../problems/state.ts';
 import type { KeyChange } from './key-store.ts';
 import { isOver, type KvState, type SessionsState, startWait, type Wait } from './state.ts';
 
-/** A restart of 10 s, and the time to rejoin. */
-export const restartMs = 12_000;
+/** A restart of 10 s, and the time to stop and to rejoin, which is 3 s on a busy host. */
+export const restartMs = 15_000;
 /** As in Consul, a longer one is stored but not used. */
 const lockDelayMsMax = 60_000;
 const sessionsMax = 50_000;
@@ -119,6 +119,11 @@ function updateWaits<Row extends Wait>(
 export function onSessionEvent(change: SessionChange, event: HealthEvent): void {
   const { state, catalog } = change;
   if (!state.sessionsOfNode.has(event.Node)) return;
+  const restart = state.restarts.get(event.Node);
+  // The agent registers its checks some time after it has joined.
+  if (event.Kind === 'node.joined' && restart !== undefined) {
+    state.restarts.set(event.Node, { ...restart, ...startWait(state, restartMs) });
+  }
   const isShutdown =
     event.Kind === 'node.left' && event.Cause !== 'operator' && !state.retiringNodes.has(event.Node);
   if (!isShutdown) {

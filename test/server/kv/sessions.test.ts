@@ -66,8 +66,8 @@ test.each<[string, (harness: KvHarness) => unknown, string[]]>([
     (h) => [h.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: true }), leave(h)],
     all('leave (node.left)'),
   ],
-  ['a shutdown of 11 s', (h) => [leave(h), h.wait(11)], []],
-  ['a shutdown of 12 s', (h) => [leave(h), h.wait(12)], all('leave (node.left)')],
+  ['a shutdown of 14 s', (h) => [leave(h), h.wait(14)], []],
+  ['a shutdown of 15 s', (h) => [leave(h), h.wait(15)], all('leave (node.left)')],
   [
     'force-leave after a shutdown',
     (h) => [leave(h), h.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: false })],
@@ -75,7 +75,14 @@ test.each<[string, (harness: KvHarness) => unknown, string[]]>([
   ],
   [
     'a restart',
-    (h) => [leave(h), h.wait(9), h.alive('db-1'), h.journal('db-1', [put(2, checkOf('disk'))]), h.wait(60)],
+    (h) => [
+      leave(h),
+      h.wait(13),
+      h.alive('db-1'),
+      h.wait(5),
+      h.journal('db-1', [put(2, checkOf('disk'))]),
+      h.wait(60),
+    ],
     [],
   ],
   ['a restart without a check', (h) => [leave(h), h.alive('db-1'), h.wait(60)], ['disk check ()']],
@@ -198,7 +205,7 @@ test('a new leader whose time of the cluster is ahead shortens neither a lock de
   harness.elapsedMs += 3_600_000;
   expect(harness.acquire('serf', 'B')).toBe(false);
   harness.wait(1);
-  harness.wait(11);
+  harness.wait(13);
   expect([harness.sessions(), harness.acquire('serf', 'B')]).toEqual([['disk', 'none', 'B'], false]);
   harness.wait(2);
   expect([harness.sessions(), harness.acquire('serf', 'B')]).toEqual([['B'], true]);
