@@ -1,6 +1,7 @@
 /** Repeats a blocking query and returns the responses that differ from the one before. */
 import { messageOf } from '../../proto/errors.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
+import { quoteFlags, unquoteFlags } from '../../proto/text/flags-json.ts';
 import type { WatchConfig } from '../config/agent-config.ts';
 import { connectOptions, type OwnApi } from './own-api.ts';
 
@@ -55,10 +56,23 @@ export async function* changedResponses(
       body = `${JSON.stringify(events.slice(known + 1))}\n`;
       lastEvent = events.at(-1)?.ID ?? '';
     }
+    if (type === 'key' || type === 'keyprefix') body = keysAsInConsul(type, body);
     if (body === before) continue;
     before = body;
     yield { index: response.index, body };
   }
+}
+
+/** Consul's handlers get one key without a list, null for no key, and `Session` also if it is empty. */
+function keysAsInConsul(type: 'key' | 'keyprefix', body: string): string {
+  const pairs = (JSON.parse(quoteFlags(body)) as ReadonlyArray<{ readonly Session?: string }>).map(
+    (pair) => ({
+      ...pair,
+      Session: pair.Session ?? '',
+    }),
+  );
+  const result = pairs.length === 0 ? null : type === 'key' ? pairs[0] : pairs;
+  return `${unquoteFlags(JSON.stringify(result))}\n`;
 }
 
 /** Rejects with the error of the API. */
@@ -80,8 +94,11 @@ async function query(
       ...(dispatcher === undefined ? {} : { dispatcher }),
     });
     const text = await body.text();
+    const index = String(headers['x-consul-index'] ?? '');
+    // No key matches.
+    if (statusCode === 404 && index !== '') return { index, body: '[]\n' };
     if (statusCode !== 200) throw new Error(`status ${statusCode}: ${text.slice(0, 200).trim()}`);
-    return { index: String(headers['x-consul-index'] ?? ''), body: `${text.trimEnd()}\n` };
+    return { index, body: `${text.trimEnd()}\n` };
   } finally {
     await dispatcher?.destroy();
   }

@@ -14,3 +14,15 @@ const writeVerbs: ReadonlySet<string> = new Set([
 export function isWrite({ verb }: { readonly verb: string }): boolean {
   return writeVerbs.has(verb);
 }
+
+export const urlRule = 'a key must not have "//", and must not be "." or ".."';
+
+/** Otherwise its URL leads to another key, or to all keys. */
+export function fitsUrl(key: string): boolean {
+  return !`/${key}`.includes('//') && key !== '.' && key !== '..';
+}
+
+/** As in Consul's commands and watches, a slash at the beginning is not part of a key. */
+export function withoutLeadingSlash(text: string): string {
+  return text.replace(/^\//, '');
+}

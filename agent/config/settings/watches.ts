@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import { fitsUrl, urlRule, withoutLeadingSlash } from '../../../proto/schema/kv.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { credentialsIn } from '../../../proto/text/secrets.ts';
 import type { Problems } from '../problems.ts';
@@ -31,7 +32,7 @@ export type WatchHandler =
       readonly tlsSkipVerify: boolean;
     };
 
-const unsupported = ['key', 'keyprefix', 'connect_roots', 'connect_leaf', 'agent_service'] as const;
+const unsupported = ['connect_roots', 'connect_leaf', 'agent_service'] as const;
 
 const httpHandler = z.strictObject({
   path: z
@@ -50,11 +51,13 @@ const httpHandler = z.strictObject({
   tls_skip_verify: z.boolean().optional().describe('Accept any certificate.'),
 });
 
+const keyName = z.string().refine((text) => fitsUrl(withoutLeadingSlash(text)), urlRule);
+
 const watchSchema = z
   .strictObject({
     type: z
-      .enum(['services', 'service', 'nodes', 'checks', 'event', ...unsupported])
-      .describe('What to watch. Only services, service, nodes, checks and event have an effect.'),
+      .enum(['services', 'service', 'nodes', 'checks', 'event', 'key', 'keyprefix', ...unsupported])
+      .describe('What to watch. The types connect_roots, connect_leaf and agent_service have no effect.'),
     service: z.string().optional().describe('For the types service and checks.'),
     tag: z
       .union([z.string(), z.array(z.string())])
@@ -71,13 +74,15 @@ const watchSchema = z
     handler: z.string().optional().meta({ deprecated: true, description: 'Shell command; use args.' }),
     handler_type: z.enum(['script', 'http']).optional().describe('Default: script.'),
     http_handler_config: httpHandler.optional().describe('Request of the handler type http.'),
-    key: z.string().optional().describe("Accepted for Consul's files; no effect."),
-    prefix: z.string().optional().describe("Accepted for Consul's files; no effect."),
+    key: keyName.optional().describe('For the type key. The handler gets null while it does not exist.'),
+    prefix: keyName.optional().describe('For the type keyprefix; / is all keys.'),
   })
   .superRefine((watch, context) => {
     const refuse = (message: string, key: string) =>
       context.addIssue({ code: 'custom', message, path: key === '' ? [] : [key] });
     if (watch.type === 'service' && !watch.service) refuse('needs the name of a service: service', '');
+    if (watch.type === 'key' && !keyOf(watch.key)) refuse('needs the name of a key: key', '');
+    if (watch.type === 'keyprefix' && !watch.prefix) refuse('needs the beginning of the keys: prefix', '');
     if (watch.service && watch.state) refuse('cannot be combined with service', 'state');
     if (watch.handler_type === 'http') {
       if (!watch.http_handler_config) refuse('needs http_handler_config', 'handler_type');
@@ -88,7 +93,7 @@ type Watch = z.output<typeof watchSchema>;
 export const watchSettings = {
   watches: setting({
     key: 'watches',
-    description: 'Handlers that run when services, nodes, checks or events change.',
+    description: 'Handlers that run when services, nodes, checks, events or keys change.',
     schema: z.array(watchSchema),
     convert: (watches) => resolveWatches(watches ?? []),
     secret: (watches) => watches.flatMap(secretsOf),
@@ -138,15 +143,22 @@ function pathOf(watch: Watch): string {
       ? `/v1/health/checks/${encodeURIComponent(service)}`
       : `/v1/health/state/${encodeURIComponent(state)}`,
     event: '/v1/event/list',
+    key: `/v1/kv/${keyOf(watch.key)}`,
+    keyprefix: `/v1/kv/${keyOf(watch.prefix)}`,
   };
   const query = new URLSearchParams();
   if (type === 'service') for (const one of [tag].flat()) query.append('tag', one);
   if (type === 'service' && watch.passingonly) query.set('passing', '1');
   if (type === 'event' && name) query.set('name', name);
+  if (type === 'keyprefix') query.set('recurse', '');
   if (watch.stale) query.set('stale', '');
   if (watch.filter) query.set('filter', watch.filter);
   if (watch.datacenter) query.set('dc', watch.datacenter);
   return `${paths[type]}?${query}`;
+}
+
+function keyOf(text = ''): string {
+  return encodeURIComponent(withoutLeadingSlash(text));
 }
 
 function handlerOf({ handler_type: type, http_handler_config: http, args, handler }: Watch): WatchHandler {

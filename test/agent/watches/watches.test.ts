@@ -21,7 +21,8 @@ function recorder(name: string) {
         .sort()
         .map((file) => {
           const [index, ...lines] = readFileSync(join(folder, file), 'utf8').split('\n');
-          return { index, input: JSON.parse(lines.join('\n')) };
+          const text = lines.join('\n');
+          return { index, text, input: JSON.parse(text) };
         }),
   };
 }
@@ -99,4 +100,23 @@ test('an HTTP handler gets the response and its index', async () => {
   await eventually(() => {
     expect(bodies.at(-1)).toMatchObject(['POST', '/hook', 'secret', true, [{ Node: 'web-1' }]]);
   });
+});
+
+test('watches of keys get null without a key, and exact flags', async () => {
+  const [key, prefix] = [recorder('key'), recorder('prefix')];
+  const agent = new AgentHarness();
+  agent.write(`watches:
+  - {type: key, key: app/a, args: ${key.args}}
+  - {type: keyprefix, prefix: app/, args: ${prefix.args}}
+`);
+  await agent.start();
+  const expectInputs = (inputs: unknown[]) =>
+    eventually(() => expect([key, prefix].map((each) => each.runs().at(-1)?.input)).toMatchObject(inputs));
+  await expectInputs([null, null]);
+  await agent.request('PUT', '/v1/kv/app/a?flags=18446744073709551615', 1);
+  const pair = { Key: 'app/a', Value: 'MQ==', Session: '' };
+  await expectInputs([pair, [pair]]);
+  expect(key.runs().at(-1)!.text).toContain('"Flags":18446744073709551615,');
+  await agent.request('DELETE', '/v1/kv/app/a');
+  await expectInputs([null, null]);
 });

@@ -27,6 +27,8 @@ test.each([
   ['type = "checks"', '/v1/health/state/any?'],
   ['type = "checks", service = "web"', '/v1/health/checks/web?'],
   ['type = "event", name = "deploy"', '/v1/event/list?name=deploy'],
+  ['type = "key", key = "/a/b?"', '/v1/kv/a%2Fb%3F?'],
+  ['type = "keyprefix", prefix = "/"', '/v1/kv/?recurse='],
 ])('the API path of a watch with %s', async (keys, path) => {
   const { watches, problems } = await load(`watches { ${keys}, args = ["/bin/true"] }`);
   expect(problems).toEqual([]);
@@ -34,14 +36,16 @@ test.each([
 });
 
 test('a watch of a feature that rollcall does not have is ignored with a warning', async () => {
-  expect(await load('watches { type = "key", key = "a", args = ["/bin/true"] }')).toEqual({
+  expect(await load('watches { type = "connect_roots", args = ["/bin/true"] }')).toEqual({
     watches: [],
-    problems: ['1:9: warning: watches[0]: rollcall has no watches of type key; it has no effect'],
+    problems: ['1:9: warning: watches[0]: rollcall has no watches of type connect_roots; it has no effect'],
   });
 });
 
 test.each([
   ['type = "nodes"', '1:9: error: watches[0]: needs a program to run: args'],
+  ['type = "key", args = ["a"]', '1:9: error: watches[0]: needs the name of a key: key'],
+  ['type = "keyprefix", args = ["a"]', '1:9: error: watches[0]: needs the beginning of the keys: prefix'],
   ['type = "service", args = ["a"]', '1:9: error: watches[0]: needs the name of a service: service'],
   [
     'type = "nodes", handler_type = "http"',
