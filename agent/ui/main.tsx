@@ -1,5 +1,6 @@
 /** The web page at `/ui` of every agent. */
 import { render } from 'preact';
+import { isReadOnly } from './data/api.ts';
 import { useAllProblems } from './data/lists.ts';
 import { hasData, isStale, startLive } from './data/live.ts';
 import { startSilences } from './data/silences.ts';
@@ -8,6 +9,7 @@ import { CheckPage } from './pages/check.tsx';
 import { Cluster } from './pages/cluster.tsx';
 import { Events } from './pages/events.tsx';
 import { Checks, Nodes, Services } from './pages/lists.tsx';
+import { Locks } from './pages/locks.tsx';
 import { NoData } from './pages/no-data.tsx';
 import { NodePage } from './pages/node.tsx';
 import { Notifications } from './pages/notifications.tsx';
@@ -24,6 +26,7 @@ const menu = {
   services: 'Services',
   nodes: 'Nodes',
   checks: 'Checks',
+  locks: 'Locks',
   events: 'Events',
   report: 'Report',
   notifications: 'Notifications',
@@ -40,6 +43,7 @@ function View() {
   }
   if (list === 'nodes') return name === undefined ? <Nodes /> : <NodePage key={name} name={name} />;
   if (list === 'services') return name === undefined ? <Services /> : <ServicePage key={name} name={name} />;
+  if (list === 'locks') return <Locks />;
   if (list === 'events') return <Events />;
   if (list === 'report') return <Report />;
   if (list === 'notifications') return <Notifications />;
@@ -63,6 +67,7 @@ function ProblemCounter() {
 
 function Page() {
   const [list = ''] = path.value;
+  const pages = Object.entries(menu).filter(([part]) => part !== 'locks' || !isReadOnly.value);
   return (
     <>
       <a class="skip" href="#main">
@@ -73,7 +78,7 @@ function Page() {
           rollcall <span>{status.value?.Datacenter}</span>
         </a>
         <nav aria-label="Pages">
-          {Object.entries(menu).map(([part, name]) => (
+          {pages.map(([part, name]) => (
             <a
               key={part}
               href={part === '' ? href() : href(part)}

@@ -117,3 +117,32 @@ export const problemGroup = z.object({
   Unacknowledged: count,
 });
 export type ProblemGroup = Readonly<z.infer<typeof problemGroup>>;
+
+const listedLock = z.object({
+  Key: text.describe('Cut after 512 characters.'),
+  Status: z
+    .enum(['held', 'restarting', 'delayed'])
+    .describe(
+      '`restarting`: the session waits for its agent, which was shut down. `delayed`: in its lock delay.',
+    ),
+  DelaySeconds: z.number().describe('Whole length of the lock delay; 0 unless it is `delayed`.'),
+  Session: z
+    .object({
+      ID: text,
+      Name: text,
+      Node: text,
+      Created: text,
+      TTL: text.describe("'' for none."),
+      Checks: names,
+    })
+    .nullable()
+    .describe('The holder; null in a lock delay.'),
+});
+export type ListedLock = Readonly<z.infer<typeof listedLock>>;
+
+export const lockPage = z.object({
+  Total: count,
+  Matching: count.describe('Rows that match, on all pages.'),
+  Rows: z.array(listedLock),
+});
+export type LockPage = Readonly<z.infer<typeof lockPage>>;

@@ -43,6 +43,11 @@ describeWithPeers('the web page', ['chromium'], () => {
     await fleet.until('the agent responds', () => web.get('/v1/agent/self'));
     const Checks = [{ CheckID: 'shop-http', Name: 'shop answers', TTL: '1h', Status: 'passing' }];
     await web.fetch('PUT', '/v1/agent/service/register', { Name: 'shop', Tags: ['http'], Checks });
+    await fleet.until('a lock is held', async () => {
+      const { body } = await server.fetch('PUT', '/v1/session/create', { Name: 'backup', Checks: [] });
+      const id = /"ID":"(.*)"/.exec(body)?.[1];
+      return (await server.fetch('PUT', `/v1/kv/jobs/backup/.lock?acquire=${id}`)).body === 'true';
+    });
     browser = await chromium.launch({
       executablePath: findProgram('chromium')!,
       timeout,
@@ -136,6 +141,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     ['status-page', '/status', 'Example status', 'All services are down'],
     ['services', '/ui/services', 'Services', 'shop'],
     ['nodes', '/ui/nodes', 'Nodes', 'server-1'],
+    ['locks', '/ui/locks', 'Locks', 'jobs/backup/.lock'],
     ['events', '/ui/events?status=critical', 'Events', 'shop answers'],
     ['notifications', '/ui/notifications', 'Notifications', 'has no notify'],
     ['cluster', '/ui/cluster', 'Cluster', 'Members, as web sees them'],

@@ -94,7 +94,9 @@ async function printFromLog(
   const evidence = events.filter(
     (event) => event === failed || (event.Kind === 'node.evidence' && event.Ref === failed.Offset),
   );
-  const since = events.filter((event) => event.Offset > failed.Offset && event.Kind !== 'node.evidence');
+  const since = events.filter(({ Kind, Offset, Ref }) =>
+    Kind === 'session.ended' ? Ref === failed.Offset : Offset > failed.Offset && Kind !== 'node.evidence',
+  );
   if (options.format === 'json') return printJson(io, [...evidence, ...since, ...(warning ? [warning] : [])]);
   await io.print(
     `${stripControlChars(node)} was declared failed at ${whenOf(failed, io)} (event ${failed.Offset}).\n`,
@@ -157,7 +159,7 @@ interface NodeEvents {
 async function readHistory(
   api: Api,
   node: string,
-  kind = kinds,
+  kind = [...kinds, 'session.ended'],
   isFailure = ({ Kind }: HealthEvent): boolean => Kind === 'node.failed',
 ): Promise<NodeEvents> {
   const events: HealthEvent[] = [];

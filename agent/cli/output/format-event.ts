@@ -4,7 +4,7 @@ import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { clockTime, timeOrAge } from './age.ts';
 import { paintStatus } from './colors.ts';
-import { cutEnd, cutMiddle, widthOf } from './width.ts';
+import { cutEnd, cutMiddle, widthOf, wrap } from './width.ts';
 
 const outputCharactersMax = 120;
 /** Below the offset and its gap. */
@@ -54,7 +54,10 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
   };
   for (const fact of facts) if (fact !== '') add(stripControlChars(fact), cutMiddle);
   lines.push(lines.pop()!.trimEnd());
-  if (output !== '') add(cutEnd(output, outputCharactersMax), cutEnd);
+  // Its keys are at the end of the text.
+  if (event.Kind === 'session.ended')
+    for (const part of wrap(output, display.columns - indent.length)) add(part, cutEnd);
+  else if (output !== '') add(cutEnd(output, outputCharactersMax), cutEnd);
   const text = lines.join('\n');
   return display.colors ? text.replace(/(?<=→ )\w+/, (status) => paintStatus(status)) : text;
 }

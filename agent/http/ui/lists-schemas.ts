@@ -6,6 +6,7 @@ import {
   listedNode,
   listedService,
   listSummary,
+  lockPage,
   problemCounts,
   problemGroup,
 } from '../../../proto/schema/lists.ts';
@@ -81,6 +82,11 @@ export const operations = {
       output,
     },
     answer: problemPage,
+  },
+  'GET /v1/lists/locks': {
+    summary: 'One page of the keys that are held or in their lock delay, with their sessions.',
+    query: { q: page.q, status: 'Only rows with this status.', offset: page.offset, limit: page.limit },
+    answer: lockPage,
   },
   'GET /v1/lists/names': {
     summary: 'The distinct names in the catalog, for completion and suggestions.',

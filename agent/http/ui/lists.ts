@@ -45,6 +45,13 @@ export const listRoutes = defineRoutes(schemas, {
       return json({ Counts: counts, Matching: matching, Rows });
     },
   },
+  'GET /v1/lists/locks': {
+    access: { filtered: ['key:read', 'session:read'] },
+    handler: async (request, { rpc }) => {
+      const { text, offset, limit } = pageQuery(request);
+      return json(await rpc.call('lists.locks', { text, offset, limit, status: request.get('status') }));
+    },
+  },
   'GET /v1/lists/names': {
     access,
     handler: async (request, { rpc }) => {

@@ -6,13 +6,19 @@ import { At } from '../parts/since.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
 
+/** For events without a status of their own. */
+const statusOfKind: Partial<Record<HealthEvent['Kind'], string>> = {
+  'node.evidence': 'failed',
+  'session.ended': 'warning',
+};
+
 export function EventList({ events }: { events: ApiFoundEvents['Events'] }) {
   if (events.length === 0) return <p class="quiet">No events.</p>;
   return (
     <ol class="changes">
       {events.map(({ Event: event, CheckName }) => (
         <li key={event.Offset}>
-          <Status status={event.To || (event.Kind === 'node.evidence' ? 'failed' : '')} short />
+          <Status status={event.To || (statusOfKind[event.Kind] ?? '')} short />
           <span>
             <At ms={Date.parse(event.ObservedAt || event.Time)} />{' '}
             <Sentence event={event} checkName={CheckName} />
@@ -91,6 +97,12 @@ function Sentence({ event, checkName }: { event: HealthEvent; checkName: string 
     case 'service.changed':
     case 'server.warning':
       return <>{output}</>;
+    case 'session.ended':
+      return (
+        <>
+          On {node}: {output}
+        </>
+      );
     case 'server.warning_ended':
       return <>A warning about the server {node} has ended</>;
     case 'node.evidence':

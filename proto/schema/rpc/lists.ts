@@ -6,6 +6,7 @@ import type {
   ListedNode,
   ListedService,
   ListPage,
+  LockPage,
   ProblemCounts,
   ProblemGroup,
 } from '../lists.ts';
@@ -76,11 +77,15 @@ const nameQuery = z.object({
 });
 export type NameQuery = Readonly<z.infer<typeof nameQuery>>;
 
+const lockQuery = pageQuery.pick({ text: true, offset: true, limit: true }).extend({ status: name });
+export type LockQuery = Readonly<z.infer<typeof lockQuery>>;
+
 export const listRpc = {
   'lists.checks': call(listQuery).returns<ListPage<ListedCheck>>(),
   'lists.instances': call(listQuery).returns<ListPage<ListedInstance>>(),
   'lists.nodes': call(listQuery).returns<ListPage<ListedNode>>(),
   'lists.services': call(listQuery).returns<ListPage<ListedService>>(),
+  'lists.locks': call(lockQuery).returns<LockPage>(),
   /** Fails with PERMISSION_DENIED if the token may read nothing. */
   'lists.problems': call(problemQuery).returns<ProblemPage>(),
   /** The first 10,000 distinct names that match, sorted. `total` counts all names in these fields. */

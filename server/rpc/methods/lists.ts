@@ -6,6 +6,7 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { listChecks, listInstances, listNames, listNodes } from '../../lists/catalog-lists.ts';
 import { type Host, hostsOf } from '../../lists/hosts.ts';
+import { listLocks } from '../../lists/lock-list.ts';
 import { type NodeLookup, problemPage } from '../../lists/problem-list.ts';
 import { listServices } from '../../lists/service-list.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
@@ -18,6 +19,11 @@ export const listMethods = defineMethods(listRpc, {
   'lists.instances': catalogList(listInstances),
   'lists.nodes': catalogList(listNodes),
   'lists.names': catalogList(listNames),
+  'lists.locks': {
+    ...anyServer,
+    handle: (query, { consensus, caller, context }) =>
+      runSliced(context.clock, listLocks(consensus.fsm.state, caller.access(), query)),
+  },
   'lists.services': {
     ...anyServer,
     handle: async (query, request) => {

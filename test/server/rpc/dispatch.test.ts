@@ -135,6 +135,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'leader.transfer': [operators, { to: 'x' }],
   'lists.checks': [validTokens, listQuery()],
   'lists.instances': [validTokens, listQuery()],
+  'lists.locks': [validTokens, { text: '', status: '', offset: 0, limit: 100 }],
   'lists.names': [validTokens, { fields: ['Node'], prefix: '', near: '' }],
   'lists.nodes': [validTokens, listQuery()],
   'lists.problems': [[...readers, 'agent', 'otherAgent', 'posingAgent'], problemQuery()],

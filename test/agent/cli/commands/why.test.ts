@@ -154,3 +154,14 @@ test('why reads older events until it finds the failure, and no further', async 
   expect(out).toMatch(/\(event 40\).*Since then:\n +41 .*\n +42 /s);
   expect(requests.at(-1)!.query.get('before')).toBe('41');
 });
+
+test('why lists the sessions that the failure has ended, and no others', async () => {
+  const answers = log(
+    event(40, { Kind: 'node.failed' }),
+    event(41, { Kind: 'session.ended', Ref: 40, Output: 'It held db.' }),
+    event(50, { Kind: 'session.ended', Output: 'It held job.' }),
+  );
+  const { out, requests } = await ask(answers, ['why', 'web-2']);
+  expect(requests.at(-1)!.query.getAll('kind')).toContain('session.ended');
+  expect(out).toMatch(/Since then:\n +41 .*It held db\.\n$/);
+});

@@ -83,3 +83,8 @@ test('a suppressed failure shows the reason', () => {
     /passing → critical {2}\[silence: new disks \(ann\)\] {2}HTTP 500$/,
   );
 });
+
+test('the keys of session.ended are not cut off', () => {
+  const Output = `The session "${'x'.repeat(100)}" has ended because its node has failed. It held db/leader.`;
+  expect(line({ Kind: 'session.ended', Node: 'web-1', Output })).toContain(`web-1  ${Output}`);
+});

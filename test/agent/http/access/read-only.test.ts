@@ -28,8 +28,8 @@ test('the read-only listener shows the page and the catalog, but no configuratio
     new Set([200]),
   );
   const hidden = ['/v1/agent/self', '/v1/agent/host', '/v1/agent/monitor', '/v1/agent/metrics'];
-  expect(await statuses([...hidden, '/v1/operator/keyring', '/v1/snapshot', '/v1/kv/secret'])).toEqual(
-    new Set([403]),
-  );
+  expect(
+    await statuses([...hidden, '/v1/operator/keyring', '/v1/snapshot', '/v1/kv/secret', '/v1/lists/locks']),
+  ).toEqual(new Set([403]));
   expect((await api.request('/v1/catalog/nodes')).header('x-rollcall-read-only')).toBe('true');
 });
