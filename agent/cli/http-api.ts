@@ -17,6 +17,7 @@ const defaultTlsPort = 8501;
 const responseTimeoutMs = 30_000;
 
 type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
+type Body = string | Buffer | Readable;
 export type Query = Readonly<Record<string, string | readonly string[] | undefined>>;
 
 /** A response with status 400 or higher. */
@@ -71,17 +72,22 @@ export class Api {
     return this.#dispatcher;
   }
 
+  /** The same agent and connections, without a progress line. `signal` cancels its requests. */
+  inBackground(signal = this.#signal): Api {
+    const api = new Api(this.base, {
+      token: this.headers['X-Consul-Token'] ?? '',
+      ...(signal && { signal }),
+    });
+    api.#dispatcher = this.dispatcher();
+    return api;
+  }
+
   get(path: string, query: Query = {}): Promise<string> {
     return this.#requestText('GET', path, query);
   }
 
   /** A stream may have any size. `timeoutMs` limits the time until the response starts; 0 means no limit. */
-  put(
-    path: string,
-    query: Query = {},
-    body: string | Readable = '',
-    timeoutMs = responseTimeoutMs,
-  ): Promise<string> {
+  put(path: string, query: Query = {}, body: Body = '', timeoutMs = responseTimeoutMs): Promise<string> {
     return this.#requestText('PUT', path, query, body, timeoutMs);
   }
 
@@ -106,7 +112,7 @@ export class Api {
     method: Method,
     path: string,
     query: Query,
-    body: string | Readable | null = null,
+    body: Body | null = null,
     headersTimeout = responseTimeoutMs,
   ): Promise<string> {
     const response = await this.#request(method, path, query, { body, headersTimeout });
@@ -120,7 +126,7 @@ export class Api {
     method: Method,
     path: string,
     query: Query,
-    options: { body?: string | Readable | null; headersTimeout?: number; bodyTimeout?: number },
+    options: { body?: Body | null; headersTimeout?: number; bodyTimeout?: number },
   ): Promise<Dispatcher.ResponseData> {
     // Loaded late, because an agent imports this file too and should not need memory for undici.
     const { request } = await import('undici');

@@ -8,7 +8,7 @@ export interface Io {
   /** Cancels the requests of the command. */
   readonly signal?: AbortSignal;
   /** Writes to standard output and resolves when the text is written. Rejects with `OutputClosedError`. */
-  print(text: string): Promise<void>;
+  print(text: string | Buffer): Promise<void>;
   /** Writes to standard error. */
   printError(text: string): Promise<void>;
   /** Shows `text` on standard error while long work runs. Shows nothing in a pipe or a file. */
@@ -63,7 +63,7 @@ export function processIo(): Io {
   // A program behind a pipe, such as a pager, may write to the same terminal.
   const hasProgress = process.stdout.isTTY && process.stderr.isTTY && process.env.TERM !== 'dumb';
   const line = new ProgressLine(process.stderr);
-  const print = (stream: NodeJS.WriteStream, text: string) => {
+  const print = (stream: NodeJS.WriteStream, text: string | Buffer) => {
     line.clear();
     return write(stream, text);
   };
@@ -95,7 +95,7 @@ function stopSignal(): AbortSignal {
   return stop.signal;
 }
 
-function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
+function write(stream: NodeJS.WriteStream, text: string | Buffer): Promise<void> {
   return new Promise((resolve, reject) => {
     stream.write(text, (error) => (error ? reject(new OutputClosedError(error.message)) : resolve()));
   });

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import { type Agent, startAgent } from '../../agent/agent.ts';
 import { openHost } from '../../agent/cli/daemon/real-host.ts';
 import { configOrThrow } from '../../agent/cli/daemon/run-agent.ts';
@@ -79,6 +79,15 @@ export class AgentHarness {
       configSignature: () => signatureOf([join(this.folder, 'agent.yaml')]),
       onEnd: () => {},
     });
+  }
+
+  /** Starts with the default configuration, and waits until its node can have sessions. */
+  async startForSessions(): Promise<void> {
+    this.write('{}');
+    await this.start();
+    const isRegistered = async () =>
+      (await this.request('GET', '/v1/health/node/web-1')).text.includes('serfHealth');
+    await vi.waitUntil(isRegistered, { timeout: 60_000 });
   }
 
   async stop(): Promise<void> {

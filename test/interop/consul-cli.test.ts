@@ -1,7 +1,7 @@
 /** The real command line of Consul as a client of an agent. `.ci/install-consul` gets the program. */
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type TestAgent, TestFleet } from '../e2e/agents.ts';
+import { program as rollcallProgram, run, type TestAgent, TestFleet } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 
 const program = findProgram('consul');
@@ -31,6 +31,28 @@ describeWithPeers('the command line of Consul', ['consul'], () => {
     ['operator autopilot get-config', /^MaxTrailingLogs = 500$/m],
   ])('consul %s', async (command, expected) => {
     expect(await output(...command.split(' '))).toMatch(expected);
+  });
+
+  const rollcall = (...args: string[]) =>
+    run(args[0]!, ...args.slice(1, 2), '--http-addr', server.url, ...args.slice(2));
+
+  test('consul kv and rollcall kv read the exports of each other', async () => {
+    await start('kv', 'put', '-base64', '-flags=18446744073709551615', 'app/a', '/wAK');
+    const exported = (await output('kv', 'export', 'app'))!;
+    await start('kv', 'delete', 'app/a');
+    await rollcall('kv', 'import', exported);
+    expect(exported).toContain('"flags": 18446744073709551615');
+    expect((await rollcall('kv', 'export', 'app')).lines.join('\n')).toBe(exported);
+    expect(await output('watch', '-type=key', '-key=app/a')).toContain('"Value": "/wAK"');
+  });
+
+  test('consul lock and rollcall lock exclude each other', async () => {
+    const consul = [program!, 'lock', `-http-addr=${server.url}`, '-timeout=10ms', 'job', 'true'];
+    expect((await rollcall('lock', 'job', '--', ...consul)).lines).toContain(
+      'Shutdown triggered or timeout during lock acquisition',
+    );
+    const own = [process.execPath, rollcallProgram, 'lock', '--timeout', '0', 'job', 'true'];
+    expect(await output('lock', '-shell=false', 'job', ...own)).toContain('job/.lock was not acquired');
   });
 
   test('consul monitor shows new messages of the log', async () => {

@@ -1,0 +1,123 @@
+/** `rollcall lock KEY -- COMMAND`: runs a command while it holds a lock. */
+import { basename } from 'node:path';
+import { Command, Option } from 'commander';
+import { messageOf } from '../../../proto/errors.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import { fitsUrl, urlRule } from '../../../proto/schema/kv.ts';
+import { formatDuration } from '../../../proto/text/duration.ts';
+import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
+import { CommandProcesses, statusOfSignal } from '../lock/command-processes.ts';
+import { Lock } from '../lock/lock.ts';
+import { lockDelayExtraMsMin, supervise } from '../lock/supervise.ts';
+import { Exit, exitUsage, type Io } from '../terminal.ts';
+
+/** Durations are milliseconds. */
+interface LockOptions extends AgentOptions {
+  readonly timeout?: number;
+  readonly name?: string;
+  readonly ttl: number;
+  readonly lockDelay: number;
+  readonly stopTimeout: number;
+}
+
+const exitTimeout = 124;
+const exitLost = 125;
+/** These also end the wait for the lock. */
+const endingSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
+const passedSignals: readonly NodeJS.Signals[] = [...endingSignals, 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'];
+
+const help = `
+The command gets ROLLCALL_LOCK_TOKEN, a number that rises with each holder. It
+is stopped when the lock is lost, or was not confirmed for the lock delay minus
+the stop timeout minus 1s (14s with the defaults).
+
+The exit code is that of the command, ${exitTimeout} after --timeout, or ${exitLost} if the lock
+was lost or not confirmed.`;
+
+export function command(io: Io): Command {
+  const duration = (flags: string, description: string, ms: number) =>
+    new Option(flags, description).argParser(durationMs).default(ms, formatDuration(ms));
+  const lock = new Command()
+    .usage('[options] <key> -- <command...>')
+    .argument('<key>', 'name of the lock; its key is KEY/.lock, as with `consul lock`')
+    .argument('<command...>', 'program and arguments; no shell is used')
+    .option('--timeout <time>', 'longest wait for the lock; 0 tries once (default: no limit)', (text) =>
+      /^0(ms|s)?$/.test(text) ? 0 : durationMs(text),
+    )
+    .option('--name <name>', 'name of the session (default: "rollcall lock" and the program)')
+    .addOption(duration('--ttl <time>', 'the session ends twice this time after its last renewal', 10_000))
+    .addOption(duration('--lock-delay <time>', 'nobody gets the lock for this time after a failure', 20_000))
+    .addOption(duration('--stop-timeout <time>', 'time from SIGTERM to SIGKILL', 5_000))
+    .addHelpText('after', help);
+  return withConnection(lock).action(async (name: string, argv: string[], options: LockOptions) => {
+    const prefix = name.replace(/^\/+|\/+$/g, '');
+    const problem = problemOf(prefix, argv, options);
+    if (problem !== null) throw new Exit(exitUsage, problem);
+    const status = await runWithLock(`${prefix}/.lock`, argv, options, io);
+    if (status !== 0) throw new Exit(status);
+  });
+}
+
+function problemOf(
+  prefix: string,
+  argv: string[],
+  { ttl, lockDelay, stopTimeout }: LockOptions,
+): string | null {
+  if (prefix === '' || argv[0] === '') return 'the key and the command must not be empty';
+  if (!fitsUrl(prefix)) return urlRule;
+  if (ttl < 10_000 || ttl > 86_400_000) return '--ttl must be between 10s and 24h';
+  if (lockDelay > 60_000) return '--lock-delay must be at most 60s: the servers do not wait longer';
+  if (lockDelay >= stopTimeout + lockDelayExtraMsMin) return null;
+  return `--lock-delay must be at least ${formatDuration(lockDelayExtraMsMin)} longer than --stop-timeout (${formatDuration(stopTimeout)}), so that the command has ended before another holder starts`;
+}
+
+async function runWithLock(key: string, argv: string[], options: LockOptions, io: Io): Promise<number> {
+  const { timeout = Infinity, ttl: ttlMs, lockDelay: lockDelayMs, stopTimeout: stopTimeoutMs } = options;
+  const clock = hostClock({ keepAlive: true });
+  const api = apiOf(options, io);
+  let lastMessage = '';
+  const tell = (message: string) => {
+    if (message !== lastMessage) void io.printError(`rollcall: ${message}\n`);
+    lastMessage = message;
+  };
+  // Arguments may contain secrets, and others can read the name.
+  const name = options.name ?? `rollcall lock ${basename(argv[0]!)}`;
+  const lock = new Lock(
+    { key, name, ttlMs, lockDelayMs },
+    {
+      clock,
+      api: (signal) => api.inBackground(signal),
+      onWaiting: (reason) => tell(`${key} is not available: ${reason}`),
+    },
+  );
+  let running: CommandProcesses | undefined;
+  const interrupted = new AbortController();
+  const onSignal = (signal: NodeJS.Signals) => {
+    // Ctrl-Z would stop the confirmations, but not the command.
+    if (signal === 'SIGTSTP') tell('cannot be suspended');
+    else if (running !== undefined) running.signal(signal);
+    else if (endingSignals.includes(signal)) interrupted.abort(new Exit(statusOfSignal(signal)));
+  };
+  const handled = [...passedSignals, 'SIGTSTP'] as const;
+  for (const signal of handled) process.on(signal, onSignal);
+  try {
+    const token = await lock.acquire(timeout, interrupted.signal);
+    interrupted.signal.throwIfAborted();
+    if (token === null)
+      throw new Exit(exitTimeout, `${key} was not acquired within ${formatDuration(timeout)}`);
+    const env = { ...io.env, ROLLCALL_LOCK_TOKEN: `${token}`, CONSUL_LOCK_HELD: 'true' };
+    const start = () => {
+      interrupted.signal.throwIfAborted();
+      running = new CommandProcesses(argv, env, stopTimeoutMs);
+      return running;
+    };
+    const onLost = (reason: string) =>
+      tell(`${key}: ${running ? 'stopping' : 'not starting'} the command: ${reason}`);
+    return (await supervise({ clock, lock, lockDelayMs, stopTimeoutMs, start, onLost })) ?? exitLost;
+  } finally {
+    running?.close();
+    // From here on, a signal ends this process at once.
+    for (const signal of handled) process.off(signal, onSignal);
+    await lock.release().catch((error) => tell(`the session is left to expire: ${messageOf(error)}`));
+  }
+}

@@ -1,0 +1,36 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { CommandProcesses } from '../../../../agent/cli/lock/command-processes.ts';
+
+function start(...argv: string[]): CommandProcesses {
+  const command = new CommandProcesses(argv, process.env, 1_000);
+  onTestFinished(() => {
+    command.signal('SIGKILL');
+    command.close();
+  });
+  return command;
+}
+
+/** Leaves a process in another group, and ends when that one runs. */
+const escaping = 'setsid -f sh -c "echo; exec sleep 600 >&- 2>&-" | read -r line';
+
+test('the watchdog kills the command at the time that was set last', async () => {
+  const command = start('sleep', '600');
+  command.killAfter(600_000);
+  command.killAfter(10);
+  expect(await command.exited).toBe(137);
+});
+
+test.each([
+  ['SIGKILL', (command: CommandProcesses) => command.signal('SIGKILL')],
+  ['the watchdog', (command: CommandProcesses) => command.killAfter(0)],
+])('%s also ends a process that has left the group', async (_, kill) => {
+  const command = start('sh', '-c', escaping);
+  expect(await command.exited).toBe(0);
+  await expect.poll(() => command.hasProcesses()).toBe(true);
+  kill(command);
+  await expect.poll(() => command.hasProcesses()).toBe(false);
+});
+
+test('a program that does not exist has the exit status 127', async () => {
+  await expect(start('no-such-program').exited).rejects.toMatchObject({ code: 127 });
+});
