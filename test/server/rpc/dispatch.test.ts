@@ -69,8 +69,11 @@ const claim = { ...member, address: '', instance: '', runningMs: 0, atMs: 0 };
 
 /** Who is not refused, and valid parameters. What a read returns to a token is tested with its method. */
 const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
+  'acl.authMethods': [managers, {}],
   'acl.bootstrap': [anyone, { token: tokenOf('first') }],
   'acl.list': [managers, {}],
+  'acl.login': [anyone, { authMethod: 'x', jwt: '', description: '' }],
+  'acl.logout': [anyone, { secret: 'reader' }],
   'acl.resolve': [anyone, { secret: 'reader' }],
   'acl.self': [anyone, { secret: 'reader' }],
   'acl.write': [managers, { command: { kind: 'acl.policy.delete', v: 1, id: 'x' } }],
@@ -234,7 +237,9 @@ async function isAllowed(server: TestServer, method: RpcMethod, peer: RpcPeer): 
     return true;
   } catch (error) {
     if (!isExpected(error)) throw error;
-    if (error.message.includes('bootstrap no longer allowed')) return true;
+    // These refuse the parameters, not the caller.
+    if (/bootstrap no longer allowed|auth method "x" not found|not created by a login/.test(error.message))
+      return true;
     return error.code !== 'PERMISSION_DENIED' && error.code !== 'TOKEN_UNKNOWN';
   }
 }
