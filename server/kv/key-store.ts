@@ -21,6 +21,9 @@ const tombstoneBytesMax = 4 * 1024 * 1024;
 /** A transaction that changes more keys wakes all queries, which is faster than finding theirs. */
 export const trackedChangesMax = 10_000;
 const knownIndexesMax = 1_000;
+/** The index of a prefix with this many keys is updated by each write, because finding it again takes long. */
+const largePrefixKeys = 5_000;
+const largePrefixesMax = 32;
 
 /** What a row counts for the size limit, in bytes. */
 export function sizeOf(row: Pick<KeyRow, 'key' | 'value'> | undefined): number {
@@ -60,6 +63,8 @@ export class KeyStore {
   floor = 0;
   /** By prefix, until the next change: many agents watch the same one. */
   readonly #knownIndexes = new Map<string, number>();
+  /** By prefix, oldest first. `floor` may be higher. */
+  readonly #largePrefixes = new Map<string, number>();
 
   /** Only a transaction changes it, and then calls `commit`. */
   get rows(): Tree<KeyRow> {
@@ -88,15 +93,19 @@ export class KeyStore {
 
   /** Index of the last write or deletion of a key with this prefix. */
   indexOfPrefix(prefix: string): number {
-    const known = this.#knownIndexes.get(prefix);
-    if (known !== undefined) return known;
+    const known = this.#largePrefixes.get(prefix) ?? this.#knownIndexes.get(prefix);
+    if (known !== undefined) return Math.max(known, this.floor);
     let index = this.floor;
+    let count = 0;
     forEachWithPrefix(this.#rows, prefix, ({ modifyIndex }) => {
       index = Math.max(index, modifyIndex);
+      count++;
     });
     for (const deleted of valuesWithPrefix(this.#tombstones, prefix)) index = Math.max(index, deleted);
     if (this.#knownIndexes.size >= knownIndexesMax) this.#knownIndexes.clear();
-    this.#knownIndexes.set(prefix, index);
+    (count < largePrefixKeys ? this.#knownIndexes : this.#largePrefixes).set(prefix, index);
+    if (this.#largePrefixes.size > largePrefixesMax)
+      this.#largePrefixes.delete(this.#largePrefixes.keys().next().value!);
     return index;
   }
 
@@ -122,6 +131,8 @@ export class KeyStore {
       if (after === undefined) this.addTombstone(key, index);
       else if (before === undefined && this.#tombstones.delete(key))
         this.#tombstoneBytes -= rowBytes + key.length;
+      for (const prefix of this.#largePrefixes.keys())
+        if (key.startsWith(prefix)) this.#largePrefixes.set(prefix, index);
       indexes.wake(keyTopic(key));
     }
     if (this.#tombstoneBytes <= tombstoneBytesMax) return;

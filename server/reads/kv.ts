@@ -1,7 +1,7 @@
 /** Reads of keys and of sessions. */
 
 import type { KeyQuery, KeyRow, KeyRows, SessionQuery, SessionRow } from '../../proto/rpc.ts';
-import { forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
+import { filterSliced, forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { tableTopic } from '../fsm/change.ts';
 import { tableIndex } from '../fsm/state.ts';
@@ -20,9 +20,11 @@ export const keyRead: Read<KeyQuery, KeyRows> = {
     const row = keys.rows.get(key);
     return { entries: row === undefined ? [] : [row] };
   },
-  filter(access, { key }, rows) {
+  // `rows` has checked a single key.
+  filter: (_access, _query, rows) => ({ rows, isFiltered: false }),
+  *filterInSlices(access, { key }, rows) {
     if (access.allowsPrefix('key:read', key)) return { rows, isFiltered: false };
-    const entries = rows.entries.filter((row) => access.allows('key:read', row.key));
+    const entries = yield* filterSliced(rows.entries, (row) => access.allows('key:read', row.key));
     return { rows: { entries }, isFiltered: entries.length < rows.entries.length };
   },
   *select({ of, key: prefix, separator }, rows) {

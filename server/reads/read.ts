@@ -16,6 +16,12 @@ export interface Read<Query, Rows> {
   rows(state: State, query: Query, access: Access): Rows;
   /** Leaves out what the token may not read. It gets no state, so that it also works for a part of a result. */
   filter(access: Access, query: Query, rows: Rows): Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered'>;
+  /** For a table with too many rows for one step: does the work of `filter`, before `select`. Not called for a query that `isCheap`. */
+  filterInSlices?(
+    access: Access,
+    query: Query,
+    rows: Rows,
+  ): Work<Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered'>>;
   /** If `rows` skips what `select` would drop: whether rows are hidden among those too. Otherwise `isFiltered` would show what they contain. */
   hidesRows?(state: State, query: Query, access: Access): boolean;
   /** Keeps the readable rows that match the client's conditions, which can take long. It gets no state either. */
@@ -83,7 +89,7 @@ export function changesOf<Query, Rows>(
   return { rows, isFiltered, epoch, index, rights, changes: { after, keys: found.keys } };
 }
 
-/** The result of a query for one token, before `selectedRows`. Only its changes if the caller has a version to which they apply. */
+/** The result of a query for one token, before `filterInSlices` and `selectedRows`. Only its changes if the caller has a version to which they apply. */
 export function resultOf<Query, Rows>(
   read: Read<Query, Rows>,
   state: State,

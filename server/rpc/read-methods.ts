@@ -122,7 +122,7 @@ async function answerOf<Query, Rows>(
   read: Read<Query, Rows>,
   query: Query,
   result: Result<Rows>,
-  { consensus, context: { clock } }: MethodRequest,
+  { consensus, caller, context: { clock } }: MethodRequest,
 ): Promise<ReadAnswer<Rows>> {
   const { fsm, raftNode } = consensus;
   const answer = {
@@ -133,6 +133,8 @@ async function answerOf<Query, Rows>(
     ...result,
   };
   if (read.isCheap?.(query)) return answer;
+  const filtering = read.filterInSlices?.(caller.access(), query, answer.rows);
+  if (filtering !== undefined) Object.assign(answer, await runSliced(clock, filtering));
   answer.rows = await runSliced(clock, selectedRows(read, query, answer.rows, clock));
   return answer;
 }

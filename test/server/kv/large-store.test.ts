@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
+import { fullAccess } from '../../../proto/acl/access.ts';
 import { captureState, encodeState, stateOf, viewState } from '../../../server/fsm/snapshot.ts';
 import { KeyStore, sizeOf, trackedChangesMax, valuesWithPrefix } from '../../../server/kv/key-store.ts';
+import { keyRead } from '../../../server/reads/kv.ts';
 import { operationOf as op } from './fixtures.ts';
 import { KvHarness } from './harness.ts';
 
@@ -35,6 +37,34 @@ test('a captured state reads its keys only when it is encoded, and later command
   for (const prefix of ['tree/2', 'tree/11', '']) harness.write(op('delete-tree', prefix));
   for (const _ of [1, 2])
     expect(Buffer.concat([...encodeState(view)]).equals(Buffer.concat(before))).toBe(true);
+});
+
+test('the index of a large prefix follows its keys without another pass over them', () => {
+  const harness = filled(6_000);
+  const { keys } = harness;
+  keys.indexOfPrefix('tree/');
+  const written = harness.set('tree/1', 'new').index;
+  harness.set('other');
+  const pass = vi.spyOn(keys.rows, 'forRange');
+  expect(keys.indexOfPrefix('tree/')).toBe(written);
+  const deleted = harness.write(op('delete', 'tree/2')).index;
+  expect(keys.indexOfPrefix('tree/')).toBe(deleted);
+  expect(pass).not.toHaveBeenCalled();
+  harness.write(
+    ...Array.from({ length: trackedChangesMax + 1 }, (_, number) => op('set', `other/${number}`)),
+  );
+  expect(keys.indexOfPrefix('tree/')).toBe(
+    stateOf(viewState(harness.fsm.state).records).keys.indexOfPrefix('tree/'),
+  );
+});
+
+test('the rules of a token are applied to a tree in several steps', () => {
+  const allows = vi.fn(() => false);
+  const access = { allows, allowsPrefix: () => false } as never;
+  const query = { of: 'tree', key: '', separator: '' } as const;
+  const rows = keyRead.rows(filled(1_000).fsm.state, query, fullAccess);
+  keyRead.filterInSlices!(access, query, keyRead.filter(access, query, rows).rows).next();
+  expect(allows.mock.calls.length).toBeLessThan(1_000);
 });
 
 test('the deletion of a very large tree frees its size and its locks', () => {
