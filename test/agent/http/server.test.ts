@@ -33,7 +33,10 @@ test('a body that is too large gets status 413 and the limit', async () => {
     method: 'PUT',
     body: 'x'.repeat(bodyBytesMax + 1),
   });
-  expect([response.status, response.text]).toEqual([413, 'Request body too large, max size: 1048576 bytes']);
+  expect([response.status, response.text]).toEqual([
+    413,
+    'Request body(1048577 bytes) too large, max size: 1048576 bytes',
+  ]);
 });
 
 test('the content type of a body is ignored', async () => {
