@@ -52,6 +52,22 @@ function forEachWithPrefix<Value>(tree: Tree<Value>, prefix: string, visit: (val
   if (prefix < end) tree.forRange(prefix, end, false, (_key, value) => void visit(value));
 }
 
+/** Returns the deleted rows. */
+export function deletePrefix(tree: Tree<KeyRow>, prefix: string): KeyRow[] {
+  const rows = valuesWithPrefix(tree, prefix);
+  const last = rows.at(-1)?.key;
+  if (last === undefined) return rows;
+  if (rows.length < 0.8 * tree.size) {
+    tree.deleteRange(prefix, last, true);
+    return rows;
+  }
+  // `deleteRange` removes one row at a time. Adding the few others to an empty tree is faster.
+  const kept = [...tree.getRange('', prefix), ...tree.getRange(last, tree.maxKey()!, true).slice(1)];
+  tree.clear();
+  tree.setPairs(kept);
+  return rows;
+}
+
 export class KeyStore {
   #rows = newTree<KeyRow>();
   #bytes = 0;

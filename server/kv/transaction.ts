@@ -3,7 +3,14 @@ import type { KeyOperation, KeyRow, OperationError, TransactionResult } from '..
 import type { Change } from '../fsm/change.ts';
 import type { StateHead } from '../fsm/core-state.ts';
 import { type ApplyResult, reject } from '../fsm/outcome.ts';
-import { type KeyChange, sizeOf, type Tree, trackedChangesMax, valuesWithPrefix } from './key-store.ts';
+import {
+  deletePrefix,
+  type KeyChange,
+  sizeOf,
+  type Tree,
+  trackedChangesMax,
+  valuesWithPrefix,
+} from './key-store.ts';
 import { isOver, type KvState } from './state.ts';
 
 /** Of all `get-tree` operations together. Every server computes them without a pause. */
@@ -168,8 +175,7 @@ class Transaction {
   }
 
   #deleteTree(prefix: string): null {
-    const rows = valuesWithPrefix(this.rows, prefix);
-    if (rows.length > 0) this.rows.deleteRange(prefix, rows.at(-1)!.key, true);
+    const rows = deletePrefix(this.rows, prefix);
     for (const row of rows) {
       if (rows.length > trackedChangesMax && row.session === '') this.unlistedBytes += sizeOf(row);
       else this.changes.push([row, undefined]);

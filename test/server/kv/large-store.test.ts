@@ -2,7 +2,13 @@ import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { fullAccess } from '../../../proto/acl/access.ts';
 import { captureState, encodeState, stateOf, viewState } from '../../../server/fsm/snapshot.ts';
-import { KeyStore, sizeOf, trackedChangesMax, valuesWithPrefix } from '../../../server/kv/key-store.ts';
+import {
+  deletePrefix,
+  KeyStore,
+  sizeOf,
+  trackedChangesMax,
+  valuesWithPrefix,
+} from '../../../server/kv/key-store.ts';
 import { keyRead } from '../../../server/reads/kv.ts';
 import { operationOf as op } from './fixtures.ts';
 import { KvHarness } from './harness.ts';
@@ -13,13 +19,16 @@ function filled(count: number): KvHarness {
   return harness;
 }
 
-test('a prefix selects exactly the keys that begin with it', () => {
+test('a prefix selects and deletes exactly the keys that begin with it', () => {
   const text = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\ufffe', '\uffff'), maxLength: 3 });
   fc.assert(
     fc.property(fc.uniqueArray(text, { maxLength: 60 }), text, (keys, prefix) => {
       const { rows } = new KeyStore();
-      for (const key of keys) rows.set(key, key as never);
-      expect(valuesWithPrefix(rows, prefix)).toEqual(keys.filter((key) => key.startsWith(prefix)).sort());
+      for (const key of keys) rows.set(key, { key } as never);
+      const selected = keys.filter((key) => key.startsWith(prefix)).sort();
+      expect(valuesWithPrefix(rows, prefix).map(({ key }) => key)).toEqual(selected);
+      expect(deletePrefix(rows, prefix)).toHaveLength(selected.length);
+      expect(rows.keysArray()).toEqual(keys.filter((key) => !selected.includes(key)).sort());
     }),
     { seed: 1, numRuns: 500 },
   );
@@ -67,12 +76,15 @@ test('the rules of a token are applied to a tree in several steps', () => {
   expect(allows.mock.calls.length).toBeLessThan(1_000);
 });
 
-test('the deletion of a very large tree frees its size and its locks', () => {
+test('the deletion of a very large tree frees its size and its locks, and keeps the keys around it', () => {
   const harness = filled(trackedChangesMax + 1);
   harness.create('holder');
   harness.acquire('tree/5', 'holder');
+  for (const key of ['tree', 'tree0']) harness.set(key);
   harness.write(op('delete-tree', 'tree/'), op('set', 'tree/new', { value: 'x' }));
-  expect(harness.keys.bytes).toBe(sizeOf(harness.keys.rows.get('tree/new')));
+  const { rows, bytes } = harness.keys;
+  expect(rows.keysArray()).toEqual(['tree', 'tree/new', 'tree0']);
+  expect(bytes).toBe(rows.valuesArray().reduce((sum, row) => sum + sizeOf(row), 0));
   expect([...harness.keys.holders()]).toEqual([]);
 });
 
