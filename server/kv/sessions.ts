@@ -18,7 +18,7 @@ import { type ApplyResult, reject, unchanged } from '../fsm/outcome.ts';
 import type { NodeExitsState } from '../fsm/tables/node-exits.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import type { KeyChange } from './key-store.ts';
-import { isOver, type KvState, type SessionsState, startWait, type Wait } from './state.ts';
+import { isOver, type KvState, pendingWait, type SessionsState, startWait, type Wait } from './state.ts';
 
 /** A restart of 10 s, and the time to rejoin. */
 export const restartMs = 12_000;
@@ -78,11 +78,17 @@ export function applyDestroy(change: SessionChange, { id }: { id: string }): App
   return unchanged;
 }
 
-/** Ends the sessions whose TTL the leader has seen expire, and handles the waits that are over or of an earlier term. */
-export function applyExpire(change: SessionChange, { ids }: { ids: readonly string[] }): ApplyResult {
+/**
+ * Ends the sessions whose TTL the leader has seen expire, and handles the waits that are over or have not started in this term.
+ * `appliedIndex`: the last entry that the leader had applied when it proposed this one.
+ */
+export function applyExpire(
+  change: SessionChange,
+  { ids, appliedIndex }: { ids: readonly string[]; appliedIndex: number },
+): ApplyResult {
   const { state } = change;
-  updateWaits(state, state.lockDelays, () => {});
-  updateWaits(state, state.restarts, (node, { offset }) => {
+  updateWaits(state, appliedIndex, state.lockDelays, () => {});
+  updateWaits(state, appliedIndex, state.restarts, (node, { offset }) => {
     const text = `its agent was shut down and was not back within ${formatDuration(restartMs)}`;
     if (change.catalog.node(node)?.state !== 'left') checkSessionsOf(change, node);
     else
@@ -106,11 +112,12 @@ export function hasDueWait(state: SessionsState, now: Pick<StateHead, 'term' | '
 
 function updateWaits<Row extends Wait>(
   now: StateHead,
+  appliedIndex: number,
   waits: Map<string, Row>,
   onOver: (name: string, wait: Row) => void,
 ): void {
   for (const [name, wait] of waits) {
-    if (wait.term !== now.term) waits.set(name, { ...wait, ...startWait(now, wait.durationMs) });
+    if (wait.term !== now.term && wait.index <= appliedIndex) waits.set(name, startWait(now, wait));
     else if (isOver(wait, now) && waits.delete(name)) onOver(name, wait);
   }
 }
@@ -133,7 +140,9 @@ export function onSessionEvent(change: SessionChange, event: HealthEvent): void 
   const node = catalog.node(event.Node);
   // An absence that is written late has ended already.
   if (node?.state !== 'left') return;
-  state.restarts.set(node.name, { ...startWait(state, restartMs), nodeId: node.id, offset: event.Offset });
+  // The agent has stopped before this entry was proposed.
+  const wait = startWait(state, pendingWait(change.index, restartMs));
+  state.restarts.set(node.name, { ...wait, nodeId: node.id, offset: event.Offset });
 }
 
 /** Null if the event ends no session. */
@@ -224,7 +233,7 @@ export function endSession(change: Change<KvState>, session: SessionRow, reason:
   if (held.length === 0) return;
   const delayMs = Math.min(session.lockDelayNs / 1e6, lockDelayMsMax);
   const changes = held.map((row): KeyChange => {
-    if (delayMs > 0) state.lockDelays.set(row.key, startWait(state, delayMs));
+    if (delayMs > 0) state.lockDelays.set(row.key, pendingWait(index, delayMs));
     if (session.behavior === 'delete' && keys.rows.delete(row.key)) return [row, undefined];
     const released = { ...row, session: '', modifyIndex: index };
     keys.rows.set(row.key, released);

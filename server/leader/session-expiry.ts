@@ -1,9 +1,11 @@
 /**
  * Ends sessions that are not renewed. Renewals are not replicated: only the leader knows them, on its monotonic clock, and a new leader gives
- * every session its full time again.
+ * every session its full time again. Also starts and ends the lock delays and the waits for restarts.
  */
+import { isExpected } from '../../proto/errors.ts';
 import type { SessionRow } from '../../proto/rpc.ts';
-import { every } from '../../proto/tasks.ts';
+import { every, onAbort } from '../../proto/tasks.ts';
+import { tableIndex } from '../fsm/state.ts';
 import { hasDueWait } from '../kv/sessions.ts';
 import type { LeaderContext } from './context.ts';
 
@@ -13,7 +15,7 @@ const pauseMs = 1_000;
 /** In one command. */
 const expiredMax = 1_000;
 
-type Leader = Pick<LeaderContext, 'clock' | 'state' | 'elapsedMs' | 'propose'>;
+type Leader = Pick<LeaderContext, 'clock' | 'state' | 'events' | 'elapsedMs' | 'propose'>;
 
 export class SessionExpiry {
   readonly #leader: Leader;
@@ -21,11 +23,17 @@ export class SessionExpiry {
   readonly #renewedMs = new Map<string, number>();
   #expiring: { readonly ids: ReadonlySet<string>; readonly written: Promise<unknown> } | null = null;
   #lastRunMs: number;
+  /** Of the table of sessions, at the last event. */
+  #seenIndex = 0;
 
   constructor(leader: Leader, signal: AbortSignal) {
     this.#leader = leader;
     this.#lastRunMs = leader.clock.nowMs();
     void every({ clock: leader.clock, signal, intervalMs }, () => this.#run());
+    onAbort(
+      signal,
+      leader.events.onAppend(() => queueMicrotask(() => void this.#startLockDelays())),
+    );
   }
 
   /** Resolves with the session, or with null if it has ended. It then lasts at least twice its TTL. */
@@ -38,15 +46,36 @@ export class SessionExpiry {
   }
 
   async #run(): Promise<void> {
-    const { state, elapsedMs, propose } = this.#leader;
     const ids = this.#expired().slice(0, expiredMax);
-    if (ids.length === 0 && !hasDueWait(state(), { term: state().term, elapsedMs: elapsedMs() })) return;
-    this.#expiring = { ids: new Set(ids), written: propose({ kind: 'session.expire', v: 1, ids }) };
+    if (ids.length === 0 && !this.#hasDueWait()) return;
+    this.#expiring = { ids: new Set(ids), written: this.#propose(ids) };
     try {
       await this.#expiring.written;
     } finally {
       this.#expiring = null;
     }
+  }
+
+  /** Does not wait for the next run: Patroni's lock delay is 1 ms, and after a refusal it tries again only 10 s later. */
+  async #startLockDelays(): Promise<void> {
+    const index = tableIndex(this.#leader.state(), 'sessions');
+    if (index === this.#seenIndex) return;
+    this.#seenIndex = index;
+    try {
+      if (this.#hasDueWait()) await this.#propose([]);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+    }
+  }
+
+  #hasDueWait(): boolean {
+    const state = this.#leader.state();
+    return hasDueWait(state, { term: state.term, elapsedMs: this.#leader.elapsedMs() });
+  }
+
+  #propose(ids: readonly string[]): Promise<unknown> {
+    const { state, propose } = this.#leader;
+    return propose({ kind: 'session.expire', v: 1, ids, appliedIndex: state().index });
   }
 
   #expired(): string[] {
