@@ -60,6 +60,7 @@ const longSuites = [
   'sim/system/availability',
   'sim/system/blocked-port',
   'sim/system/liveness',
+  'sim/system/sessions',
   'sim/system/targets',
   'torture/torture',
 ].map((name) => `test/${name}.test.ts`);

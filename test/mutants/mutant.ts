@@ -13,6 +13,8 @@ export interface Mutant {
   readonly notify?: true;
   /** Compares the notifications of random histories with the model. */
   readonly history?: true;
+  /** Simulates keys and locks. This rule alone must find the bug. */
+  readonly locks?: string;
   /** Path of the test file that must fail. Nothing is simulated then. */
   readonly test?: string;
   readonly file: string;

@@ -2,6 +2,7 @@ import { accessMutants } from './access-mutants.ts';
 import { coreMutants } from './core-mutants.ts';
 import { historyMutants } from './history-mutants.ts';
 import { livenessMutants } from './liveness-mutants.ts';
+import { lockMutants } from './lock-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { notifyMutants } from './notify-mutants.ts';
 import { pastMutants } from './past-mutants.ts';
@@ -19,4 +20,5 @@ export const mutants: readonly Mutant[] = [
   ...accessMutants,
   ...livenessMutants,
   ...targetMutants,
+  ...lockMutants,
 ];

@@ -1,6 +1,7 @@
 /** Runs in a copy of the sources with a mutant: simulates seeds until a rule is violated, and prints the violation as JSON. */
 import { randomHistory } from '../sim/histories/random-history.ts';
 import { runHistory } from '../sim/histories/run-history.ts';
+import { runLocksSeed } from '../sim/locks/run-locks.ts';
 import { runNotifySeed } from '../sim/notify/run-notify.ts';
 import { runServerSeed } from '../sim/servers/run-servers.ts';
 import { isSystemFaultKind } from '../sim/system/faults.ts';
@@ -19,6 +20,7 @@ console.log(JSON.stringify(detected));
 function simulate(seed: number) {
   if (process.argv[5] === 'history') return runHistory(randomHistory(seed, 600));
   if (process.argv[5] === 'notify') return runNotifySeed({ seed, minutes });
+  if (process.argv[5] === 'locks') return runLocksSeed({ seed, minutes, onlyRule: process.argv[6]! });
   return faults.length > 0
     ? runSystemSeed({ seed, minutes, faults })
     : runServerSeed({ seed, nodes: 5, minutes });

@@ -57,7 +57,7 @@ export class MutantTree {
         `${first}`,
         `${count}`,
         `${minutes}`,
-        mutant?.history ? 'history' : mutant?.notify ? 'notify' : (mutant?.faults?.join() ?? ''),
+        ...(mutant === null ? [] : simulationOf(mutant)),
       ];
       const result = await execa('node', args, { cwd: this.#path, timeout: timeoutMs, reject: false });
       if (result.timedOut) return { seed: first, rule: 'liveness', text: 'the simulation does not end' };
@@ -81,6 +81,12 @@ export class MutantTree {
     const out = join(this.#path, 'dist', file.replace(/\.ts$/, '.js'));
     await writeFile(out, code.replaceAll(/(['"])(\.{1,2}\/[^'"]+)\.ts\1/g, '$1$2.js$1'));
   }
+}
+
+/** The last arguments of `run-mutants.ts`. */
+function simulationOf({ history, notify, locks, faults = [] }: Mutant): string[] {
+  if (locks !== undefined) return ['locks', locks];
+  return [history ? 'history' : notify ? 'notify' : faults.join()];
 }
 
 /** The text of the file with the mutant. Throws when `from` does not occur exactly once. */

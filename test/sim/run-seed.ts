@@ -3,6 +3,7 @@
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
 import { randomHistory } from './histories/random-history.ts';
 import { runHistory, timelineOf } from './histories/run-history.ts';
+import { type LocksRunResult, repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatServerRun, runServerSeed } from './servers/run-servers.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
@@ -12,6 +13,7 @@ export interface SeedOptions {
   readonly gossip: boolean;
   readonly notify: boolean;
   readonly history: boolean;
+  readonly locks?: boolean;
   readonly nodes: number;
   readonly minutes: number;
   /** Servers only; see `ServerRunOptions`. */
@@ -38,7 +40,9 @@ export interface SeedResult {
 
 export async function runSeed(seed: string, options: SeedOptions): Promise<SeedResult> {
   if (options.history) return await runRandomHistory(seed, options);
-  if (options.notify) return await runNotify(seed, options);
+  const run = { seed, minutes: options.minutes };
+  if (options.notify) return withCounts(seed, await runNotifySeed(run), repeatNotifyRun(run));
+  if (options.locks) return withCounts(seed, await runLocksSeed(run), repeatLocksRun(run));
   if (options.targets) return await runTargets(seed, options);
   if (options.system !== undefined) return await runSystem(seed, options);
   return options.gossip ? runGossip(seed, options) : await runServers(seed, options);
@@ -51,8 +55,11 @@ function runGossip(seed: string, { nodes, minutes }: SeedOptions): SeedResult {
   return { seed, failures, timeline: faultLog, summary, repeat: repeatCommand(options) };
 }
 
-async function runNotify(seed: string, { minutes }: SeedOptions): Promise<SeedResult> {
-  const { violations, timeline, counts } = await runNotifySeed({ seed, minutes });
+function withCounts(
+  seed: string,
+  { violations, timeline, counts }: Omit<LocksRunResult, 'traceHash'>,
+  repeat: string,
+): SeedResult {
   return {
     seed,
     failures: violations.map(({ rule, text }) => `${rule}: ${text}`),
@@ -60,7 +67,7 @@ async function runNotify(seed: string, { minutes }: SeedOptions): Promise<SeedRe
     summary: Object.entries(counts)
       .map(([kind, count]) => `${count} ${kind}`)
       .join(', '),
-    repeat: repeatNotifyRun({ seed, minutes }),
+    repeat,
   };
 }
 

@@ -12,6 +12,7 @@ npm run sim -- [OPTIONS]            servers with simplified agents, clients and 
 npm run sim -- --gossip [OPTIONS]   the gossip of many members
 npm run sim -- --system [OPTIONS]   whole agents and servers
 npm run sim -- --targets [OPTIONS]  the same, checking targets without an agent
+npm run sim -- --locks [OPTIONS]    keys, transactions, sessions and locks
 npm run sim -- --notify [OPTIONS]   notifications of three servers
 npm run sim -- --history [OPTIONS]  who is notified of what, compared with a model
 
@@ -42,13 +43,14 @@ async function main(): Promise<void> {
     console.log(usage);
     return;
   }
-  const { gossip, targets, notify, history, 'early-batch': earlyBatch } = values;
+  const { gossip, targets, notify, history, locks, 'early-batch': earlyBatch } = values;
   const system = values.system || targets;
   const count = integer('seeds', values.seeds, 1);
   const options: SeedOptions = {
     gossip,
     notify,
     history,
+    ...(locks && { locks }),
     ...(targets && { targets }),
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
     minutes: positive('minutes', values.minutes ?? (gossip ? '2' : history ? '10' : '1')),
@@ -67,7 +69,7 @@ async function main(): Promise<void> {
       },
     }),
   };
-  const servers = notify || history ? 'notifications' : 'servers';
+  const servers = notify || history ? 'notifications' : locks ? 'keys and locks' : 'servers';
   const simulated = system ? 'whole agents and servers' : gossip ? 'gossip' : servers;
   console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
   if (count === 1) {
@@ -103,6 +105,7 @@ function parseOptions() {
         targets: flag,
         notify: flag,
         history: flag,
+        locks: flag,
         seed: { type: 'string', default: String(Date.now() % 1_000_000) },
         seeds: { type: 'string', default: '1' },
         workers: { type: 'string', default: String(availableParallelism()) },

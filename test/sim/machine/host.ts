@@ -133,6 +133,11 @@ export class SimHost {
     this.#clock.setSpeed(factor);
   }
 
+  /** Timers that are set already keep their time. */
+  advanceMonotonicClock(byMs: number): void {
+    this.#clock.advance(byMs);
+  }
+
   shiftWallClock(byMs: number): void {
     this.#clock.wallOffsetMs += byMs;
   }
@@ -165,6 +170,10 @@ class HostClock implements Clock {
 
   nowMs(): number {
     return this.#from.ownMs + (this.#clock.nowMs() - this.#from.simulationMs) * this.#rate;
+  }
+
+  advance(byMs: number): void {
+    this.#from.ownMs += byMs;
   }
 
   /** Does not change timers that are set already. */

@@ -31,7 +31,13 @@ export interface ClientPorts {
 }
 
 /** Errors after which a write has not taken effect. After all others it may have. */
-const certainFailures: readonly ErrorCode[] = ['NO_LEADER', 'NOT_LEADER', 'BUSY', 'NO_SERVERS', 'TOO_LARGE'];
+export const certainFailures: readonly ErrorCode[] = [
+  'NO_LEADER',
+  'NOT_LEADER',
+  'BUSY',
+  'NO_SERVERS',
+  'TOO_LARGE',
+];
 const attemptsMax = 3;
 
 type Answer = { readonly index: number; readonly offset: number };

@@ -5,9 +5,10 @@
 import type { KnownServer } from '../../../agent/server-client/server-pool.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import type { Logger } from '../../../proto/logger.ts';
-import type { Membership } from '../../../proto/raft.ts';
+import type { Entry, Membership } from '../../../proto/raft.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
 import type { Consensus } from '../../../server/consensus/consensus.ts';
+import type { Applied, Fsm } from '../../../server/fsm/fsm.ts';
 import type { ServerConfig } from '../../../server/server.ts';
 import { RaftChecker, type WatchedServer } from '../checkers/raft.ts';
 import { ReferenceLog } from '../checkers/reference-log.ts';
@@ -29,6 +30,8 @@ import { PeerRpc } from './network/peer-rpc.ts';
 import { RpcNetwork } from './network/rpc-network.ts';
 import { isDiskFault, rpcPort, type ServerWatch, SimServer } from './server.ts';
 
+export type Client = Pick<SimClient, 'start' | 'stop' | 'sendTo'>;
+
 export class ServerCluster {
   readonly configuration: Configuration;
   readonly clock = new VirtualClock();
@@ -45,10 +48,12 @@ export class ServerCluster {
   /** Members of the cluster and servers that may join it. */
   servers: SimServer[] = [];
   readonly agents: SimAgent[] = [];
-  readonly clients: SimClient[] = [];
+  readonly clients: Client[] = [];
   /** What happened, in order, as text. */
   readonly timeline: string[] = [];
-  readonly #rpcNetwork: RpcNetwork;
+  readonly rpcNetwork: RpcNetwork;
+  /** Called for each entry on each server. */
+  onApplied: ((entry: Entry, applied: Applied, fsm: Fsm) => void) | null = null;
   readonly #logger: Logger;
   readonly #watched = new WeakMap<Consensus, WatchedProcess>();
   #hosts = 0;
@@ -62,7 +67,7 @@ export class ServerCluster {
     this.state = new StateChecker(this.violations, configuration.compareStatesEvery);
     this.gossip = new FakeGossip(clock, this.network, random.fork('gossip'), configuration);
     const onBug = (error: unknown, method: string) => this.noteBug(method, error);
-    this.#rpcNetwork = new RpcNetwork({ clock, network: this.network, trace, onBug }, random.fork('rpc'));
+    this.rpcNetwork = new RpcNetwork({ clock, network: this.network, trace, onBug }, random.fork('rpc'));
     const { servers, agents, clients, subscribers } = configuration;
     for (let n = 1; n <= servers; n++) this.addServer(`s${n}`, servers);
     for (let n = 0; n < agents; n++) this.#addAgent(`a${n + 1}`, Math.ceil((subscribers - n) / agents));
@@ -100,8 +105,8 @@ export class ServerCluster {
       holdMs,
     };
     const server: SimServer = new SimServer(idOf(name), {
-      host: this.#addHost(name),
-      rpcNetwork: this.#rpcNetwork,
+      host: this.addHost(name),
+      rpcNetwork: this.rpcNetwork,
       gossip: this.gossip,
       random: this.random.fork(name),
       config,
@@ -139,10 +144,10 @@ export class ServerCluster {
 
   /** A client of this server, on a host that no partition affects. */
   clientOf(server: SimServer): Rpc {
-    const host = this.#addHost(`user-${this.#hosts}`);
+    const host = this.addHost(`user-${this.#hosts}`);
     const peer = { nodeId: host.name, node: host.name, kind: 'agent', clusterId: '' } as const;
     const client = { host, site: host.site, process: host.boot(), peer: () => peer };
-    return new PeerRpc(this.#rpcNetwork, client, () => ({ host: server.host.site, port: rpcPort }));
+    return new PeerRpc(this.rpcNetwork, client, () => ({ host: server.host.site, port: rpcPort }));
   }
 
   note(text: string): void {
@@ -152,6 +157,19 @@ export class ServerCluster {
   /** An error that the program does not expect. */
   noteBug(where: string, error: unknown): void {
     this.violations.add('bug', `${where}: ${error instanceof Error ? error.stack : String(error)}`);
+  }
+
+  /** Notes the error of `run`, and every unhandled rejection while it runs. */
+  async recordBugs(run: () => Promise<void>): Promise<void> {
+    const note = (error: unknown) => this.noteBug('unhandled rejection', error);
+    process.on('unhandledRejection', note);
+    try {
+      await run();
+    } catch (error) {
+      this.noteBug('the simulation', error);
+    } finally {
+      process.off('unhandledRejection', note);
+    }
   }
 
   readonly #watch: ServerWatch = {
@@ -173,6 +191,7 @@ export class ServerCluster {
       this.trace.mix(entry.index);
       this.raft.applied(this.#watchedOf(server), entry);
       this.state.applied(server.name, entry.index, applied, fsm);
+      this.onApplied?.(entry, applied, fsm);
       const last = this.referenceLog.last;
       this.referenceLog.applied(server.name, applied.events);
       for (const event of this.referenceLog.events.slice(last)) {
@@ -210,7 +229,7 @@ export class ServerCluster {
     return watched;
   }
 
-  #addHost(name: string): SimHost {
+  addHost(name: string): SimHost {
     const { clockDrift, diskSpread } = this.configuration;
     const clockRate = 1 + this.random.between(-clockDrift, clockDrift);
     const diskFactor = diskSpread ** this.random.unit();
@@ -223,8 +242,8 @@ export class ServerCluster {
     const { agents, transitionEveryMs } = this.configuration;
     const { violations, referenceLog, gossip, random } = this;
     const agent = new SimAgent(idOf(name), {
-      host: this.#addHost(name),
-      rpcNetwork: this.#rpcNetwork,
+      host: this.addHost(name),
+      rpcNetwork: this.rpcNetwork,
       gossip,
       random: random.fork(name),
       violations,
@@ -245,8 +264,8 @@ export class ServerCluster {
     const { history, values, violations } = this;
     this.clients.push(
       new SimClient({
-        host: this.#addHost(name),
-        rpcNetwork: this.#rpcNetwork,
+        host: this.addHost(name),
+        rpcNetwork: this.rpcNetwork,
         random: this.random.fork(name),
         history,
         values,
@@ -316,7 +335,7 @@ class WatchedProcess implements WatchedServer {
   }
 }
 
-function knownServer(server: SimServer): KnownServer {
+export function knownServer(server: SimServer): KnownServer {
   return {
     nodeId: server.id,
     name: server.name,

@@ -71,16 +71,11 @@ class ServerRun {
   }
 
   async run(): Promise<ServerRunResult> {
-    const stopRecording = this.#recordUnhandledRejections();
-    try {
+    await this.#cluster.recordBugs(async () => {
       await this.#safetyPhase();
       if (this.#cluster.violations.none) await this.#livenessPhase();
       if (this.#cluster.violations.none) this.#checkWholeRun();
-    } catch (error) {
-      this.#cluster.noteBug('the simulation', error);
-    } finally {
-      stopRecording();
-    }
+    });
     return this.#result();
   }
 
@@ -172,12 +167,6 @@ class ServerRun {
     if (groups.length < servers.length) return [];
     const spare = Math.min(...groups.map((group) => Math.ceil(group.length / 2) - 1));
     return random.shuffle(servers).slice(0, spare);
-  }
-
-  #recordUnhandledRejections(): () => void {
-    const note = (error: unknown) => this.#cluster.noteBug('unhandled rejection', error);
-    process.on('unhandledRejection', note);
-    return () => process.off('unhandledRejection', note);
   }
 
   #result(): ServerRunResult {

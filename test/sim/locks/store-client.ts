@@ -1,0 +1,146 @@
+/** What the simulated clients of the store have in common: connections, and calls whose answers go to the checkers. */
+import { ServerPool } from '../../../agent/server-client/server-pool.ts';
+import { isExpected } from '../../../proto/errors.ts';
+import type { KeyOperation, KeyQuery, KeyRow, ReadMode, Rpc, TransactionResult } from '../../../proto/rpc.ts';
+import type { VirtualProcess } from '../machine/process.ts';
+import type { SeededRandom } from '../machine/random.ts';
+import { certainFailures } from '../servers/client.ts';
+import { type Client, knownServer, type ServerCluster } from '../servers/cluster.ts';
+import { PeerRpc } from '../servers/network/peer-rpc.ts';
+import type { RpcClient } from '../servers/network/rpc-network.ts';
+import { rpcPort } from '../servers/server.ts';
+import type { StoreObserver } from './store-observer.ts';
+
+/** Some are prefixes of others. */
+export const dataKeys = ['a', 'a/1', 'a/2', 'ab', 'b/1', 'b/2'];
+/** Nobody deletes them, since that would take the lock from its holder. */
+export const lockKeys = ['lock/1', 'lock/2'];
+
+export abstract class StoreClient implements Client {
+  readonly name: string;
+  protected readonly cluster: ServerCluster;
+  protected readonly observer: StoreObserver;
+  protected readonly random: SeededRandom;
+  protected readonly process: VirtualProcess;
+  protected isStopped = false;
+  readonly #client: RpcClient;
+  readonly #direct = new Map<string, Rpc>();
+  /** Half of the clients use the pool of an agent, which repeats some calls. */
+  readonly #pool: ServerPool | null;
+  #values = 0;
+
+  constructor(name: string, cluster: ServerCluster, observer: StoreObserver) {
+    this.name = name;
+    this.cluster = cluster;
+    this.observer = observer;
+    this.random = cluster.random.fork(name);
+    const host = cluster.addHost(name);
+    this.process = host.boot();
+    const peer = { nodeId: name, node: name, kind: 'agent', clusterId: '' } as const;
+    this.#client = { host, site: host.site, process: this.process, peer: () => peer };
+    this.#pool = this.random.chance(0.5)
+      ? new ServerPool({
+          clock: this.process,
+          random: this.random.fork('pool'),
+          connect: (address, signal) => cluster.rpcNetwork.dial(this.#client, address, signal),
+          servers: () => cluster.servers.map(knownServer),
+          savedServers: () => [],
+        })
+      : null;
+  }
+
+  start(): void {
+    this.#pool?.start();
+    this.background(async () => {
+      while (!this.isStopped) await this.round();
+    });
+  }
+
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  abstract sendTo(site: string): void;
+
+  /** Is repeated until the client stops. */
+  protected abstract round(): Promise<void>;
+
+  protected get nowMs(): number {
+    return this.cluster.clock.nowMs();
+  }
+
+  protected background(run: () => Promise<unknown>): void {
+    run().catch((error: unknown) => this.cluster.noteBug(this.name, error));
+  }
+
+  protected pause(fromMs: number, toMs: number): Promise<void> {
+    return new Promise((resolve) => this.cluster.clock.after(this.random.between(fromMs, toMs), resolve));
+  }
+
+  /** Default: the pool, or any server. */
+  protected rpc(site?: string): Rpc {
+    if (site === undefined && this.#pool !== null) return this.#pool;
+    const host = site ?? this.random.pick(this.cluster.servers).host.site;
+    if (!this.#direct.has(host))
+      this.#direct.set(
+        host,
+        new PeerRpc(this.cluster.rpcNetwork, this.#client, () => ({ host, port: rpcPort })),
+      );
+    return this.#direct.get(host)!;
+  }
+
+  protected callOptions(): { timeoutMs: number } {
+    return { timeoutMs: this.random.between(300, 5_000) };
+  }
+
+  /** Its value is unique, also if the verb does not use it. */
+  protected operation(verb: string, key: string, more: Partial<KeyOperation> = {}): KeyOperation {
+    this.#values += 1;
+    const value = `${this.name}x${this.#values}`;
+    return { verb, key, value, flags: `${this.#values}`, index: 0, session: '', ...more };
+  }
+
+  /** Null after an error. */
+  protected async write(operations: KeyOperation[], site?: string): Promise<TransactionResult | null> {
+    const { observer } = this;
+    try {
+      const answer = await this.rpc(site).call('kv.write', { operations }, this.callOptions());
+      observer.keys.writeAnswered(operations, answer);
+      observer.count('writes');
+      return answer;
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      if (certainFailures.includes(error.code)) observer.keys.writeRefused(operations);
+      else observer.count('unknown outcomes');
+      return null;
+    }
+  }
+
+  /** Null after an error. */
+  protected async query(query: KeyQuery, mode: ReadMode, site?: string): Promise<readonly KeyRow[] | null> {
+    const { keys } = this.observer;
+    const since = mode === 'stale' ? 0 : keys.version;
+    const params = { query, mode, maxStaleMs: null };
+    const answer = await orNull(this.rpc(site).call('kv.query', params, this.callOptions()));
+    if (answer === null) return null;
+    keys.queried(since, query, answer.index, answer.rows.entries);
+    this.observer.count('reads');
+    return answer.rows.entries;
+  }
+}
+
+/** Null after an expected error. */
+export async function orNull<Answer>(call: Promise<Answer>): Promise<Answer | null> {
+  try {
+    return await call;
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return null;
+  }
+}
+
+export function randomQuery(random: SeededRandom): KeyQuery {
+  return random.chance(0.5)
+    ? { of: 'key', key: random.pick([...dataKeys, ...lockKeys]), separator: '' }
+    : { of: 'tree', key: random.pick(['', 'a', 'a/', 'b/', 'lock/']), separator: '' };
+}

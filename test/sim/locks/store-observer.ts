@@ -1,0 +1,82 @@
+/** Tells the checkers of keys, sessions and locks what really happened: each entry, when the first server applies it. */
+import type { Entry } from '../../../proto/raft.ts';
+import type { KeyOperation, TransactionResult } from '../../../proto/rpc.ts';
+import { decodeCommand } from '../../../server/fsm/command.ts';
+import type { Applied, Fsm } from '../../../server/fsm/fsm.ts';
+import { KeysChecker } from '../checkers/keys.ts';
+import type { Holding } from '../checkers/lock-holders.ts';
+import { SessionsChecker } from '../checkers/sessions.ts';
+import type { Violations } from '../checkers/violations.ts';
+import type { ServerCluster } from '../servers/cluster.ts';
+
+export class StoreObserver {
+  readonly violations: Violations;
+  readonly keys: KeysChecker;
+  readonly sessions: SessionsChecker;
+  readonly holdings: Holding[] = [];
+  /** How often each situation has occurred. */
+  readonly counts: Record<string, number> = {};
+  readonly #cluster: ServerCluster;
+  #index = 0;
+
+  constructor(cluster: ServerCluster, violations: Violations) {
+    const nowMs = () => cluster.clock.nowMs();
+    this.#cluster = cluster;
+    this.violations = violations;
+    this.keys = new KeysChecker(violations, nowMs);
+    this.sessions = new SessionsChecker(violations, nowMs, 1 + cluster.configuration.clockDrift);
+    cluster.onApplied = (entry, applied, fsm) => {
+      if (entry.index <= this.#index) return;
+      this.#index = entry.index;
+      if (entry.kind === 'command') this.#command(entry, applied);
+      this.#observeSessions(entry, applied, fsm);
+    };
+  }
+
+  count(situation: string): void {
+    this.counts[situation] = (this.counts[situation] ?? 0) + 1;
+  }
+
+  #command({ data, index }: Entry, { result }: Applied): void {
+    const { body } = decodeCommand(data, index);
+    if (body.kind === 'session.create' && result!.error === null)
+      this.sessions.created(body.id, body.session);
+    if (body.kind === 'kv.write')
+      this.#transaction(body.operations, index, result as unknown as TransactionResult);
+  }
+
+  #transaction(operations: readonly KeyOperation[], index: number, { errors }: TransactionResult): void {
+    const { keys, sessions } = this;
+    // The model has no clock, so it takes a lock delay from the answer. `SessionsChecker` checks its length.
+    const delayed = errors.filter(({ what }) => what.includes('lock delay')).map(({ at }) => at);
+    const { failed } = keys.committed(operations, {
+      index,
+      mayLock: ({ key, session }, at) =>
+        sessions.get(session).endedMs === null && !(delayed.includes(at) && sessions.mayBeDelayed(key)),
+    });
+    if (delayed.length > 0) this.count('locks refused in the lock delay');
+    if (operations.length > 1) this.count(failed.length > 0 ? 'refused transactions' : 'transactions');
+    if (failed.length > 0) return;
+    for (const { verb, key } of operations) if (verb === 'lock') sessions.acquired(key);
+  }
+
+  #observeSessions({ index }: Entry, { events }: Applied, { state }: Fsm): void {
+    for (const session of this.sessions.alive) {
+      const { id, draft } = session;
+      const hasFailedCheck = draft.nodeChecks.some(
+        (check) =>
+          // One entry can have the failure of a check and its recovery.
+          events.some(({ Node, Check, To }) => Node === draft.node && Check === check && To === 'critical') ||
+          !['passing', 'warning'].includes(state.catalog.check(draft.node, check)?.status ?? ''),
+      );
+      this.sessions.observe(session, state.sessions.has(id), hasFailedCheck);
+      if (session.endedMs === null) continue;
+      const held = this.keys.sessionEnded(id, draft.behavior, index);
+      this.sessions.lost(session, held);
+      if (held.length === 0) continue;
+      const cause = hasFailedCheck ? 'a check' : session.isDestroyed ? 'destroy' : 'expiry';
+      this.count(`locks ended by ${cause}`);
+      this.#cluster.note(`session ${id} with ${held.join(' ')} is ended by ${cause}`);
+    }
+  }
+}

@@ -1,0 +1,90 @@
+/** Sessions and their locks while whole agents restart, stop and fail. */
+import { expect, test } from 'vitest';
+import { operationOf, sessionOf } from '../../server/kv/fixtures.ts';
+import { WholeSystem } from './cluster.ts';
+
+/** Each session holds the key with its name. */
+const sessions = {
+  node: { nodeChecks: ['serfHealth'] },
+  check: { nodeChecks: ['shop'] },
+  none: { nodeChecks: [] },
+  ttl: { nodeChecks: [], ttl: '20s', ttlMs: 20_000 },
+};
+const all = Object.keys(sessions);
+
+async function start(seed: string, onServer = false) {
+  const system = await WholeSystem.create({ seed, servers: 3, agents: 2 });
+  const { clock, referenceLog } = system;
+  system.start();
+  await clock.settleFor(15_000);
+  const host = onServer ? system.leader! : system.clients[0]!;
+  const { rpc } = host.api!;
+  const acquired = Object.entries(sessions).map(async ([name, fields]) => {
+    const { id } = await rpc.call('session.create', sessionOf(host.name, { name, ...fields }));
+    await rpc.call('kv.write', { operations: [operationOf('lock', name, { session: id })] });
+  });
+  await Promise.all([...acquired, clock.settleFor(500)]);
+  /** After this time: the keys that are still held, and the ends as `session cause (kind of the event behind it)`. */
+  const after = async (seconds: number) => {
+    await clock.settleFor(seconds * 1_000);
+    const query = { of: 'tree', key: '', separator: '' } as const;
+    const read = system.clients[1]!.api!.rpc.call('kv.query', { query, mode: 'default', maxStaleMs: null });
+    const [{ rows }] = await Promise.all([read, clock.settleFor(200)]);
+    expect(system.violations.list).toEqual([]);
+    const ends = referenceLog.events
+      .filter(({ Kind }) => Kind === 'session.ended')
+      .map(({ Evidence, Cause, Ref }) => {
+        const behind = referenceLog.events.find(({ Offset, Node }) => Offset === Ref && Node === host.name);
+        return `${(Evidence as { Name: string }).Name} ${Cause} (${behind?.Kind})`;
+      });
+    return { held: all.filter((key) => rows.entries.some((row) => row.key === key && row.session)), ends };
+  };
+  return { system, clock, host, after };
+}
+
+test.each([
+  ['an agent', 1],
+  ['an agent', 10],
+  ['the leader', 10],
+])('sessions outlive a graceful restart of %s that takes %i s', async (who, seconds) => {
+  const { clock, host, after } = await start(`restart ${seconds}`, who === 'the leader');
+  host.stop();
+  await clock.settleFor(seconds * 1_000);
+  while (host.host.up) await clock.settleFor(100);
+  host.start();
+  expect(await after(15)).toEqual({ held: all, ends: [] });
+});
+
+test('sessions outlive a graceful restart of their agent during which the leader is killed', async () => {
+  const { system, clock, host, after } = await start('restart without a leader');
+  host.stop();
+  await clock.settleFor(9_000);
+  system.leader!.end('kill');
+  await clock.settleFor(1_000);
+  host.start();
+  expect(await after(20)).toEqual({ held: all, ends: [] });
+});
+
+test('all sessions end when their agent is shut down for longer, and refer to its node.left', async () => {
+  const { host, after } = await start('stop');
+  host.stop();
+  expect(await after(11)).toEqual({ held: all, ends: [] });
+  expect(await after(3)).toEqual({ held: [], ends: all.map((name) => `${name} leave (node.left)`) });
+});
+
+test.each(['kill', 'power'] as const)(
+  'node.failed (%s) ends the sessions bound to serfHealth, and a later expiry refers to it too',
+  async (how) => {
+    const { host, after } = await start(how);
+    host.end(how);
+    const failed = 'node probe (node.failed)';
+    expect(await after(15)).toEqual({ held: ['check', 'none', 'ttl'], ends: [failed] });
+    expect(await after(30)).toEqual({ held: ['check', 'none'], ends: [failed, 'ttl ttl (node.failed)'] });
+  },
+);
+
+test('a critical check ends only its sessions, which refer to its event', async () => {
+  const { host, after } = await start('check');
+  host.programs[0]!.isUp = false;
+  expect(await after(15)).toEqual({ held: ['node', 'none', 'ttl'], ends: ['check check (check.changed)'] });
+});
