@@ -21,7 +21,7 @@ export const lockMutants: readonly Mutant[] = [
     locks: 'linearizability',
     file: 'server/rpc/methods/kv.ts',
     from: '...byReadMode(),',
-    to: "...byReadMode(), runsOn: 'any',",
+    to: "access: 'filtered', runsOn: 'any',",
   },
   {
     name: 'refused-transaction-writes',
@@ -150,6 +150,14 @@ export const lockMutants: readonly Mutant[] = [
     file: 'server/reads/kv.ts',
     from: 'keys.indexOfPrefix(key)',
     to: "keys.indexOfPrefix('')",
+  },
+  {
+    name: 'lock-delay-starts-late',
+    bug: 'a lock delay starts only with the next periodic run of the leader',
+    test: 'test/server/leader/session-expiry.test.ts',
+    file: expiry,
+    from: 'if (this.#hasDueWait()) await this.#propose([]);',
+    to: '',
   },
   {
     name: 'restart-ends-sessions',

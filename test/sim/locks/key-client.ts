@@ -9,12 +9,15 @@ export class KeyClient extends StoreClient {
   readonly #indexes = new Map<string, number>();
 
   sendTo(site: string): void {
-    if (!this.isStopped) this.background(() => this.#send(site));
+    if (this.isStopped) return;
+    this.background(() => this.#send(site));
+    this.background(() => this.query({ of: 'tree', key: '', separator: '' }, 'default', site));
   }
 
+  /** Does not wait for the answer, so that a server without answers does not stop the load on the others. */
   protected async round(): Promise<void> {
-    await this.pause(0, 600);
-    await this.#send();
+    this.background(() => this.#send());
+    await this.pause(0, 800);
   }
 
   async #send(site?: string): Promise<void> {

@@ -12,8 +12,8 @@ interface OwnSession {
 }
 
 export class LockClient extends StoreClient {
-  /** The newest one, also after the client has stopped using it. */
-  #session: OwnSession | null = null;
+  /** Also those that the client has stopped using. */
+  readonly #sessions: OwnSession[] = [];
   #isBusy = false;
 
   /** False when its last round is over. */
@@ -22,8 +22,8 @@ export class LockClient extends StoreClient {
   }
 
   sendTo(site: string): void {
-    const session = this.#session;
-    if (session !== null && !this.isStopped) this.background(() => this.#renew(session, site));
+    if (this.isStopped) return;
+    for (const session of this.#sessions.slice(-3)) this.background(() => this.#renew(session, site));
   }
 
   /** Resolves when a new session has got the lock and was destroyed. */
@@ -68,8 +68,9 @@ export class LockClient extends StoreClient {
     const answer = await orNull(this.rpc().call('session.create', draft, this.callOptions()));
     if (answer === null) return null;
     this.observer.sessions.renewed(answer.id, sentMs);
-    this.#session = { id: answer.id, ttlMs: draft.ttlMs, hasEnded: false, holding: null };
-    return this.#session;
+    const session = { id: answer.id, ttlMs: draft.ttlMs, hasEnded: false, holding: null };
+    this.#sessions.push(session);
+    return session;
   }
 
   async #use(session: OwnSession): Promise<void> {
