@@ -4,7 +4,7 @@
  *     destroyed, or not renewed for 2 × TTL                ends
  *     one of its checks is critical, stale or removed      ends; `node.failed` makes `serfHealth` critical
  *     its node is removed, or leaves for good              ends
- *     its agent is shut down                               ends unless the agent is back, with the checks, within `restartMs`
+ *     its agent is shut down                               ends unless the agent is back within `restartMs`, and its checks within that time again
  */
 
 import type { SessionDraft, SessionRow } from '../../proto/rpc.ts';
@@ -126,6 +126,10 @@ function updateWaits<Row extends Wait>(
 export function onSessionEvent(change: SessionChange, event: HealthEvent): void {
   const { state, catalog } = change;
   if (!state.sessionsOfNode.has(event.Node)) return;
+  const restart = state.restarts.get(event.Node);
+  // An agent registers its checks some seconds after it has joined.
+  if (restart !== undefined && event.Kind === 'node.joined')
+    state.restarts.set(event.Node, startWait(state, restart));
   const isShutdown =
     event.Kind === 'node.left' && event.Cause !== 'operator' && !state.retiringNodes.has(event.Node);
   if (!isShutdown) {

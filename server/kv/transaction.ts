@@ -36,6 +36,8 @@ export function applyTransaction(
     );
   }
   keys.commit(rows, changes, change.index, change.catalog.indexes);
+  // A new leader would start it again, although it is over.
+  for (const [, after] of changes) if (after?.session) change.state.lockDelays.delete(after.key);
   return result;
 }
 

@@ -78,6 +78,18 @@ test.each<[string, (harness: KvHarness) => unknown, string[]]>([
     (h) => [leave(h), h.wait(9), h.alive('db-1'), h.journal('db-1', [put(2, checkOf('disk'))]), h.wait(60)],
     [],
   ],
+  [
+    'a restart of 10 s whose check follows 3 s later',
+    (h) => [
+      leave(h),
+      h.wait(9),
+      h.alive('db-1'),
+      h.wait(3),
+      h.journal('db-1', [put(2, checkOf('disk'))]),
+      h.wait(60),
+    ],
+    [],
+  ],
   ['a restart without a check', (h) => [leave(h), h.alive('db-1'), h.wait(60)], ['disk check ()']],
   [
     'a restart with a critical check',
@@ -191,6 +203,17 @@ test('a lock delay is not shortened by the time that the end of its session took
   harness.wait(60);
   expect(harness.acquire('A', 'B')).toBe(false);
   harness.wait(3);
+  expect(harness.acquire('A', 'B')).toBe(true);
+});
+
+test('a new leader does not repeat a lock delay after which the key was acquired', () => {
+  const harness = new KvHarness();
+  harness.hold('A', { lockDelayNs: 1e9 });
+  harness.create('B');
+  harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
+  harness.wait(1);
+  expect(harness.acquire('A', 'B')).toBe(true);
+  harness.beginTerm();
   expect(harness.acquire('A', 'B')).toBe(true);
 });
 
