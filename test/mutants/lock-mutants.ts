@@ -128,6 +128,14 @@ export const lockMutants: readonly Mutant[] = [
     to: 'waits.set(name, wait.term === 0 ? startWait(now, wait) : { ...wait, term: now.term });',
   },
   {
+    name: 'lock-delay-repeated',
+    bug: 'a new leader starts a lock delay again after the key was acquired, and refuses its holder',
+    locks: 'linearizability',
+    file: transaction,
+    from: 'if (after?.session) change.state.lockDelays.delete(after.key);',
+    to: ';',
+  },
+  {
     name: 'session-outlives-check',
     bug: 'a session stays when its check becomes critical',
     locks: 'session end',
@@ -166,6 +174,14 @@ export const lockMutants: readonly Mutant[] = [
     file: sessions,
     from: 'if (!isShutdown) {',
     to: 'if (true) {',
+  },
+  {
+    name: 'restart-leaves-no-time-for-checks',
+    bug: 'a session ends when its agent is back in time but has not registered its checks yet',
+    test: 'test/server/kv/sessions.test.ts',
+    file: sessions,
+    from: "event.Kind === 'node.joined'",
+    to: 'false',
   },
   {
     name: 'failed-node-ends-all-sessions',

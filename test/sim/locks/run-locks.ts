@@ -35,8 +35,10 @@ export interface LocksRunResult {
 
 /** `TableReader` sends its calls in a real turn of the event loop, of which each step has one. */
 const stepMs = 50;
-/** Under load, with a check of the blocking queries. */
-const calmMs = 4_000;
+/** After the faults, delayed packets and calls that wait for a leader still hold up blocking queries for this time. */
+const recoveryMs = 7_000;
+/** Then they are checked under load for this time. */
+const calmMs = 3_000;
 const silent = { debug() {}, info() {}, warn() {}, error() {} };
 
 export function runLocksSeed(options: LocksRunOptions): Promise<LocksRunResult> {
@@ -124,8 +126,8 @@ class LocksRun {
       return isBehind ? notConverged(cluster, cluster.servers) : '';
     };
     await this.#waitFor(120_000, lagging);
-    const sinceMs = cluster.clock.nowMs();
-    await this.#runFor(calmMs, () => {
+    const sinceMs = cluster.clock.nowMs() + recoveryMs;
+    await this.#runFor(recoveryMs + calmMs, () => {
       for (const client of this.#watchClients) client.checkWoken(sinceMs);
     });
   }
