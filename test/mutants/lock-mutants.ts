@@ -106,7 +106,7 @@ export const lockMutants: readonly Mutant[] = [
   {
     name: 'lock-delay-from-proposal',
     bug: 'a lock delay starts when the end of the session is proposed, not when it is committed',
-    locks: 'one holder',
+    locks: 'lock delay',
     file: sessions,
     from: 'pendingWait(index, delayMs)',
     to: 'startWait(state, { index, durationMs: delayMs })',

@@ -1,4 +1,4 @@
-/** Checks that all mutants match the sources, and runs five of them. `run.ts` runs all. */
+/** Checks that all mutants match the sources, and runs nine of them. `run.ts` runs all. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { failedTest } from './failed-test.ts';
 import { mutants } from './mutants.ts';
@@ -23,6 +23,10 @@ test.each([
   ['no-deduplication', 'first answer'],
   ['notices-out-of-order', 'notifications'],
   ['no-sync-after-connect', 'convergence'],
+  ['key-read-without-barrier', 'linearizability'],
+  ['refused-transaction-writes', 'linearizability'],
+  ['held-lock-granted', 'one holder'],
+  ['expiry-at-ttl', 'one holder'],
 ])('the simulator finds %s by the rule: %s', async (name, rule) => {
   const mutant = mutants.find((each) => each.name === name)!;
   expect(await tree.detect(mutant, { first: 1, count: 5, minutes })).toMatchObject({ rule });

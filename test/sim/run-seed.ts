@@ -57,7 +57,7 @@ function runGossip(seed: string, { nodes, minutes }: SeedOptions): SeedResult {
 
 function withCounts(
   seed: string,
-  { violations, timeline, counts }: Omit<LocksRunResult, 'traceHash'>,
+  { violations, timeline, counts }: LocksRunResult,
   repeat: string,
 ): SeedResult {
   return {

@@ -29,8 +29,6 @@ export interface LocksRunResult {
   readonly timeline: readonly string[];
   /** How often each situation has occurred. */
   readonly counts: Readonly<Record<string, number>>;
-  /** Equal for equal runs. */
-  readonly traceHash: string;
 }
 
 /** `TableReader` sends its calls in a real turn of the event loop, of which each step has one. */
@@ -91,7 +89,6 @@ class LocksRun {
       violations: [...violations.list, ...(this.#onlyRule === undefined ? cluster.violations.list : [])],
       timeline: [`random configuration: ${JSON.stringify(cluster.configuration)}`, ...cluster.timeline],
       counts: { faults: this.#faults.count, elections: cluster.raft.elections, ...counts },
-      traceHash: cluster.trace.hash,
     };
   }
 
@@ -120,12 +117,12 @@ class LocksRun {
 
   async #calmPhase(): Promise<void> {
     const cluster = this.#cluster;
-    const lagging = () => {
-      const index = cluster.leader?.consensus?.fsm.state.index ?? Infinity;
-      const isBehind = cluster.servers.some(({ consensus }) => (consensus?.fsm.state.index ?? 0) < index);
-      return isBehind ? notConverged(cluster, cluster.servers) : '';
-    };
-    await this.#waitFor(120_000, lagging);
+    // Under load, a server with a slow disk is always some entries behind.
+    const next = this.#observer.index + 1;
+    await this.#waitFor(120_000, () => {
+      const behind = cluster.servers.find(({ consensus }) => (consensus?.fsm.state.index ?? 0) < next);
+      return behind === undefined ? '' : `${behind.name} has not applied entry ${next}`;
+    });
     const sinceMs = cluster.clock.nowMs() + recoveryMs;
     await this.#runFor(recoveryMs + calmMs, () => {
       for (const client of this.#watchClients) client.checkWoken(sinceMs);

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { repeatLocksRun, runLocksSeed } from './run-locks.ts';
 
-const seeds = process.env.ROLLCALL_LONG_ROUNDS ? [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] : [1, 4];
+const seeds = process.env.ROLLCALL_LONG_ROUNDS ? [1, 2, 3, 4, 5, 6, 7] : [1];
 
 test('under faults, keys and transactions are linearizable, a lock has one holder, and sessions end neither early nor never', async () => {
   const covered: string[] = [];

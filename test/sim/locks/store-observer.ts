@@ -16,8 +16,9 @@ export class StoreObserver {
   readonly holdings: Holding[] = [];
   /** How often each situation has occurred. */
   readonly counts: Record<string, number> = {};
+  /** Of the newest entry that a server has applied. */
+  index = 0;
   readonly #cluster: ServerCluster;
-  #index = 0;
 
   constructor(cluster: ServerCluster, violations: Violations) {
     const nowMs = () => cluster.clock.nowMs();
@@ -26,8 +27,8 @@ export class StoreObserver {
     this.keys = new KeysChecker(violations, nowMs);
     this.sessions = new SessionsChecker(violations, nowMs, 1 + cluster.configuration.clockDrift);
     cluster.onApplied = (entry, applied, fsm) => {
-      if (entry.index <= this.#index) return;
-      this.#index = entry.index;
+      if (entry.index <= this.index) return;
+      this.index = entry.index;
       if (entry.kind === 'command') this.#command(entry, applied);
       this.#observeSessions(entry, applied, fsm);
     };

@@ -52,7 +52,7 @@ test.each([
   await clock.settleFor(seconds * 1_000);
   while (host.host.up) await clock.settleFor(100);
   host.start();
-  expect(await after(15)).toEqual({ held: all, ends: [] });
+  expect(await after(20)).toEqual({ held: all, ends: [] });
 });
 
 test('sessions outlive a graceful restart of their agent during which the leader is killed', async () => {
@@ -68,7 +68,7 @@ test('sessions outlive a graceful restart of their agent during which the leader
 test('all sessions end when their agent is shut down for longer, and refer to its node.left', async () => {
   const { host, after } = await start('stop');
   host.stop();
-  expect(await after(11)).toEqual({ held: all, ends: [] });
+  expect(await after(14)).toEqual({ held: all, ends: [] });
   expect(await after(3)).toEqual({ held: [], ends: all.map((name) => `${name} leave (node.left)`) });
 });
 

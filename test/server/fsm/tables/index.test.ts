@@ -99,7 +99,14 @@ function filled(): FsmHarness {
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
   // The session would end in a restore while its node is away.
-  harness.fsm.state.restarts.set('db-3', { durationMs: 1, term: 1, endMs: 1, nodeId: 'id-db-3', offset: 1 });
+  harness.fsm.state.restarts.set('db-3', {
+    durationMs: 1,
+    index: 1,
+    term: 1,
+    endMs: 1,
+    nodeId: 'id-db-3',
+    offset: 1,
+  });
   // It would take 10,000 removed nodes.
   harness.fsm.state.tracks.node.forgottenMs = 1;
   harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });
