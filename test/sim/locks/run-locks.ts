@@ -124,8 +124,13 @@ class LocksRun {
       return behind === undefined ? '' : `${behind.name} has not applied entry ${next}`;
     });
     const sinceMs = cluster.clock.nowMs() + recoveryMs;
+    // A query learns of a change from the server of its stream, so it waits as long as that server is behind.
+    const newestIndexes: number[] = [];
     await this.#runFor(recoveryMs + calmMs, () => {
-      for (const client of this.#watchClients) client.checkWoken(sinceMs);
+      newestIndexes.push(this.#observer.index);
+      const applied = Math.min(...cluster.servers.map(({ consensus }) => consensus?.fsm.state.index ?? 0));
+      const behindMs = stepMs * newestIndexes.filter((index) => index > applied).length;
+      for (const client of this.#watchClients) client.checkWoken(sinceMs, behindMs);
     });
   }
 

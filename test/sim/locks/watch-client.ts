@@ -22,12 +22,12 @@ export class WatchClient extends StoreClient {
     this.background(() => this.query(this.#query, 'default', site));
   }
 
-  /** There has been no fault since `calmSinceMs`. */
-  checkWoken(calmSinceMs: number): void {
+  /** There has been no fault since `calmSinceMs`. The slowest server is `behindMs` behind. */
+  checkWoken(calmSinceMs: number, behindMs: number): void {
     const changedMs = this.observer.keys.changedAfter(this.#query, this.#index);
     if (changedMs === null) return;
     this.observer.violations.check(
-      this.nowMs <= Math.max(changedMs, calmSinceMs) + wakeMsMax,
+      this.nowMs <= Math.max(changedMs, calmSinceMs) + behindMs + wakeMsMax,
       rule,
       () =>
         `${this.name} still waits for the ${this.#query.of} ${this.#query.key} at ${this.nowMs} ms, which changed at ${changedMs} ms`,
