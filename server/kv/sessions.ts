@@ -91,9 +91,11 @@ export function applyExpire(
   updateWaits(state, appliedIndex, state.restarts, (node, { offset }) => {
     const text = `its agent was shut down and was not back within ${formatDuration(restartMs)}`;
     if (change.catalog.node(node)?.state !== 'left') checkSessionsOf(change, node);
-    else
-      for (const session of sessionsOf(state, node))
-        endSession(change, session, { cause: 'leave', text, ref: offset });
+    else {
+      for (const session of sessionsOf(state, node)) {
+        if (!hasOnlyTtl(session)) endSession(change, session, { cause: 'leave', text, ref: offset });
+      }
+    }
   });
   for (const id of ids) {
     const session = state.sessions.get(id);
@@ -208,12 +210,21 @@ export function checkSessionsOf(change: SessionChange, name: string): void {
 function reasonInCatalog({ catalog }: SessionChange, session: SessionRow): Reason | null {
   const node = catalog.node(session.node);
   if (node === undefined) return { cause: 'reap', text: 'its node was removed' };
-  if (node.state === 'left') return { cause: 'leave', text: 'its node has left the cluster' };
+  if (node.state === 'left' && !hasOnlyTtl(session))
+    return { cause: 'leave', text: 'its node has left the cluster' };
   for (const id of checksOf(session)) {
     const status = catalog.check(session.node, id)?.status;
     if (status === undefined || isFailing(status)) return checkReason(id, status);
   }
   return null;
+}
+
+/**
+ * Its holder relies on the whole TTL: Patroni writes for 20 s after its last renewal, with a lock delay of 1 ms. So a shutdown of the agent
+ * does not end it earlier, as a failure does not.
+ */
+function hasOnlyTtl(session: SessionRow): boolean {
+  return session.ttlMs > 0 && checksOf(session).length === 0;
 }
 
 /** A check without a result yet, as after a reload, is no failure. */

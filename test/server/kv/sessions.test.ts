@@ -110,6 +110,17 @@ test.each<[string, (harness: KvHarness) => unknown, string[]]>([
   expect([harness.sessions(), [...harness.keys.holders()]]).toEqual([staying, staying]);
 });
 
+test('a shutdown does not end a session with only a TTL before that, but `force-leave` does', () => {
+  const harness = new KvHarness();
+  harness.hold('patroni', { nodeChecks: [], ttlMs: 15_000 });
+  harness.hold('vault', { ttlMs: 15_000 });
+  leave(harness);
+  harness.wait(20);
+  expect(harness.sessions()).toEqual(['patroni']);
+  harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: false });
+  expect(harness.sessions()).toEqual([]);
+});
+
 test('a deregistered service ends the sessions of its checks', () => {
   const harness = started();
   harness.journal('db-1', [
