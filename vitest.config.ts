@@ -44,6 +44,7 @@ const longSuites = [
   'agent/quiet',
   'interop/dns',
   'interop/gossip',
+  'interop/keys-and-locks',
   'interop/nomad',
   'interop/services',
   'interop/snmpd',
@@ -64,9 +65,13 @@ const longSuites = [
   'torture/torture',
 ].map((name) => `test/${name}.test.ts`);
 /** CI runs the suites with two versions of Node.js, but these slow ones only once: they test a browser, a peer or a run in virtual time. */
-const firstRunOnly = ['e2e/web-page', 'interop/nomad', 'mutants/mutants', 'sim/**/*'].map(
-  (name) => `test/${name}.test.ts`,
-);
+const firstRunOnly = [
+  'e2e/web-page',
+  'interop/keys-and-locks',
+  'interop/nomad',
+  'mutants/mutants',
+  'sim/**/*',
+].map((name) => `test/${name}.test.ts`);
 const leftOutOfLongRun = process.env.ROLLCALL_SECOND_RUN ? firstRunOnly : [];
 const leftOut = isLongRun ? leftOutOfLongRun : [...longRounds, ...longSuites];
 
