@@ -33,8 +33,8 @@ const programs: readonly Program[] = [
   {
     ...patroni,
     name: 'Patroni, serfHealth',
-    // Not the agent alone: with this setting, the session ends before Patroni gives up on its agent and demotes the primary.
-    events: ['agent restarted gracefully', 'program and agent killed'],
+    // With this setting, the failure of the agent ends the session, but a restart must not.
+    events: ['agent stopped gracefully for 5 s', 'program and agent killed'],
     create: (cluster) => Patroni.create(cluster, { checks: ['serfHealth'] }),
   },
   {
@@ -54,8 +54,9 @@ const disturbances: Record<string, (active: Instance, cluster: Cluster, writer: 
   {
     'servers killed, the leader twice': (active, cluster, writer) =>
       cluster.killServersInTurn(() => writer.nextWrite(active)),
-    'agent restarted gracefully': async ({ agent }) => {
+    'agent stopped gracefully for 5 s': async ({ agent }) => {
       await agent.process.stop();
+      await pause(5_000);
       agent.restart();
     },
   };
