@@ -46,6 +46,7 @@ const longSuites = [
   'interop/gossip',
   'interop/keys-and-locks',
   'interop/nomad',
+  'interop/nomad-acl',
   'interop/services',
   'interop/snmpd',
   'interop/starttls',
@@ -69,6 +70,7 @@ const firstRunOnly = [
   'e2e/web-page',
   'interop/keys-and-locks',
   'interop/nomad',
+  'interop/nomad-acl',
   'mutants/mutants',
   'sim/**/*',
 ].map((name) => `test/${name}.test.ts`);
