@@ -146,8 +146,8 @@ for (const program of programs) {
     test.each(chosen(failures))('%s: the standby takes over', async (event, fail) => {
       const startMs = performance.now();
       const [{ confirmedAtMs }] = await Promise.all([writer.nextWrite(standby), fail(active)]);
-      expect(await active.isActive()).toBe(false);
       const writes = await expectOnlyActive(standby);
+      expect(await active.isActive()).toBe(false);
       report(
         program.name,
         event,

@@ -1,4 +1,4 @@
-/** `npm run test:locks`: programs under failures, with their default timing. It takes about ten minutes, so CI does not run it. */
+/** `npm run test:locks`: programs under failures, with their default timing. It takes about 15 minutes, so CI does not run it. */
 import { defineConfig } from 'vitest/config';
 
 export default defineConfig({
