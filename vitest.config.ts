@@ -44,6 +44,7 @@ const longSuites = [
   'agent/quiet',
   'interop/dns',
   'interop/gossip',
+  'interop/keys-and-locks',
   'interop/nomad',
   'interop/nomad-acl',
   'interop/services',
@@ -68,6 +69,7 @@ const longSuites = [
 /** CI runs the suites with two versions of Node.js, but these slow ones only once: they test a browser, a peer or a run in virtual time. */
 const firstRunOnly = [
   'e2e/web-page',
+  'interop/keys-and-locks',
   'interop/nomad',
   'interop/nomad-acl',
   'mutants/mutants',
