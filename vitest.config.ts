@@ -44,6 +44,7 @@ const longSuites = [
   'agent/quiet',
   'interop/dns',
   'interop/gossip',
+  'interop/keys-and-locks',
   'interop/nomad',
   'interop/nomad-acl',
   'interop/services',
@@ -61,12 +62,14 @@ const longSuites = [
   'sim/system/availability',
   'sim/system/blocked-port',
   'sim/system/liveness',
+  'sim/system/sessions',
   'sim/system/targets',
   'torture/torture',
 ].map((name) => `test/${name}.test.ts`);
 /** CI runs the suites with two versions of Node.js, but these slow ones only once: they test a browser, a peer or a run in virtual time. */
 const firstRunOnly = [
   'e2e/web-page',
+  'interop/keys-and-locks',
   'interop/nomad',
   'interop/nomad-acl',
   'mutants/mutants',

@@ -18,7 +18,7 @@ import { type ApplyResult, reject, unchanged } from '../fsm/outcome.ts';
 import type { NodeExitsState } from '../fsm/tables/node-exits.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import type { KeyChange } from './key-store.ts';
-import { isOver, type KvState, type SessionsState, startWait, type Wait } from './state.ts';
+import { isOver, type KvState, pendingWait, type SessionsState, startWait, type Wait } from './state.ts';
 
 /** A restart of 10 s, and the time to stop and to rejoin, which is 3 s on a busy host. */
 export const restartMs = 15_000;
@@ -78,16 +78,24 @@ export function applyDestroy(change: SessionChange, { id }: { id: string }): App
   return unchanged;
 }
 
-/** Ends the sessions whose TTL the leader has seen expire, and handles the waits that are over or of an earlier term. */
-export function applyExpire(change: SessionChange, { ids }: { ids: readonly string[] }): ApplyResult {
+/**
+ * Ends the sessions whose TTL the leader has seen expire, and handles the waits that are over or have not started in this term.
+ * `appliedIndex`: the last entry that the leader had applied when it proposed this one.
+ */
+export function applyExpire(
+  change: SessionChange,
+  { ids, appliedIndex }: { ids: readonly string[]; appliedIndex: number },
+): ApplyResult {
   const { state } = change;
-  updateWaits(state, state.lockDelays, () => {});
-  updateWaits(state, state.restarts, (node, { offset }) => {
+  updateWaits(state, appliedIndex, state.lockDelays, () => {});
+  updateWaits(state, appliedIndex, state.restarts, (node, { offset }) => {
     const text = `its agent was shut down and was not back within ${formatDuration(restartMs)}`;
     if (change.catalog.node(node)?.state !== 'left') checkSessionsOf(change, node);
-    else
-      for (const session of sessionsOf(state, node))
-        endSession(change, session, { cause: 'leave', text, ref: offset });
+    else {
+      for (const session of sessionsOf(state, node)) {
+        if (!hasOnlyTtl(session)) endSession(change, session, { cause: 'leave', text, ref: offset });
+      }
+    }
   });
   for (const id of ids) {
     const session = state.sessions.get(id);
@@ -106,11 +114,12 @@ export function hasDueWait(state: SessionsState, now: Pick<StateHead, 'term' | '
 
 function updateWaits<Row extends Wait>(
   now: StateHead,
+  appliedIndex: number,
   waits: Map<string, Row>,
   onOver: (name: string, wait: Row) => void,
 ): void {
   for (const [name, wait] of waits) {
-    if (wait.term !== now.term) waits.set(name, { ...wait, ...startWait(now, wait.durationMs) });
+    if (wait.term !== now.term && wait.index <= appliedIndex) waits.set(name, startWait(now, wait));
     else if (isOver(wait, now) && waits.delete(name)) onOver(name, wait);
   }
 }
@@ -122,7 +131,7 @@ export function onSessionEvent(change: SessionChange, event: HealthEvent): void 
   const restart = state.restarts.get(event.Node);
   // The agent registers its checks some time after it has joined.
   if (event.Kind === 'node.joined' && restart !== undefined) {
-    state.restarts.set(event.Node, { ...restart, ...startWait(state, restartMs) });
+    state.restarts.set(event.Node, startWait(state, restart));
   }
   const isShutdown =
     event.Kind === 'node.left' && event.Cause !== 'operator' && !state.retiringNodes.has(event.Node);
@@ -138,7 +147,9 @@ export function onSessionEvent(change: SessionChange, event: HealthEvent): void 
   const node = catalog.node(event.Node);
   // An absence that is written late has ended already.
   if (node?.state !== 'left') return;
-  state.restarts.set(node.name, { ...startWait(state, restartMs), nodeId: node.id, offset: event.Offset });
+  // The agent has stopped before this entry was proposed.
+  const wait = startWait(state, pendingWait(change.index, restartMs));
+  state.restarts.set(node.name, { ...wait, nodeId: node.id, offset: event.Offset });
 }
 
 /** Null if the event ends no session. */
@@ -199,12 +210,21 @@ export function checkSessionsOf(change: SessionChange, name: string): void {
 function reasonInCatalog({ catalog }: SessionChange, session: SessionRow): Reason | null {
   const node = catalog.node(session.node);
   if (node === undefined) return { cause: 'reap', text: 'its node was removed' };
-  if (node.state === 'left') return { cause: 'leave', text: 'its node has left the cluster' };
+  if (node.state === 'left' && !hasOnlyTtl(session))
+    return { cause: 'leave', text: 'its node has left the cluster' };
   for (const id of checksOf(session)) {
     const status = catalog.check(session.node, id)?.status;
     if (status === undefined || isFailing(status)) return checkReason(id, status);
   }
   return null;
+}
+
+/**
+ * Its holder relies on the whole TTL: Patroni writes for 20 s after its last renewal, with a lock delay of 1 ms. So a shutdown of the agent
+ * does not end it earlier, as a failure does not.
+ */
+function hasOnlyTtl(session: SessionRow): boolean {
+  return session.ttlMs > 0 && checksOf(session).length === 0;
 }
 
 /** A check without a result yet, as after a reload, is no failure. */
@@ -228,7 +248,7 @@ export function endSession(change: Change<KvState>, session: SessionRow, reason:
   const held = keys.heldBy(id);
   if (held.length === 0) return;
   const changes = held.map((row): KeyChange => {
-    startLockDelay(state, row.key, session);
+    startLockDelay(change, row.key, session);
     if (session.behavior === 'delete' && keys.rows.delete(row.key)) return [row, undefined];
     const released = { ...row, session: '', modifyIndex: index };
     keys.rows.set(row.key, released);
@@ -255,9 +275,9 @@ export function endSession(change: Change<KvState>, session: SessionRow, reason:
 }
 
 /** The holder has lost the lock of this key, and needs time to notice it. */
-export function startLockDelay(state: StateHead & SessionsState, key: string, holder: SessionRow): void {
+export function startLockDelay({ state, index }: Change<KvState>, key: string, holder: SessionRow): void {
   const delayMs = Math.min(holder.lockDelayNs / 1e6, lockDelayMsMax);
-  if (delayMs > 0) state.lockDelays.set(key, startWait(state, delayMs));
+  if (delayMs > 0) state.lockDelays.set(key, pendingWait(index, delayMs));
 }
 
 export function sessionsOf({ sessions, sessionsOfNode }: SessionsState, node: string): SessionRow[] {

@@ -46,7 +46,7 @@ export const sessionsTable = defineTable({
     const { state, index } = change;
     for (const session of [...state.sessions.values()]) {
       for (const { key } of state.keys.heldBy(session.id)) {
-        if (saved.keys.rows.get(key)?.session !== session.id) startLockDelay(state, key, session);
+        if (saved.keys.rows.get(key)?.session !== session.id) startLockDelay(change, key, session);
       }
       if (!saved.sessions.has(session.id))
         endSession(change, session, { cause: 'operator', text: 'a snapshot was restored' });

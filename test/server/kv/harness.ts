@@ -42,10 +42,14 @@ export class KvHarness extends FsmHarness {
     this.acquire(id, id);
   }
 
-  /** Lets the time pass, and then does what the leader does when a wait is over. */
+  /** Lets the time pass, and then does what the leader does when a wait has to start or is over. */
   wait(seconds: number): void {
     this.elapsedMs += (seconds - 1) * 1_000;
-    this.commit({ kind: 'session.expire', v: 1, ids: [] });
+    this.expire([]);
+  }
+
+  expire(ids: string[], appliedIndex = this.fsm.state.index): void {
+    this.commit({ kind: 'session.expire', v: 1, ids, appliedIndex });
   }
 
   sessions(): string[] {

@@ -118,6 +118,7 @@ test('a holder whose session is in the snapshot but whose lock is not gets its l
   harness.acquire('leader', 'A');
   restore();
   expect(harness.acquire('leader', 'B')).toBe(false);
-  harness.wait(15);
+  harness.wait(1);
+  harness.wait(14);
   expect(harness.acquire('leader', 'B')).toBe(true);
 });

@@ -99,7 +99,7 @@ test.each<[string, (harness: KvHarness) => unknown, string[]]>([
   ],
   [
     'an expired TTL after a failure',
-    (h) => [h.failed('db-1'), h.commit({ kind: 'session.expire', v: 1, ids: ['serf', 'none'] })],
+    (h) => [h.failed('db-1'), h.expire(['serf', 'none'])],
     ['serf probe (node.failed)', 'disk probe (node.failed)', 'none ttl (node.failed)'],
   ],
 ])('%s ends the right sessions, with the cause and the event behind it', (_, act, ends) => {
@@ -108,6 +108,17 @@ test.each<[string, (harness: KvHarness) => unknown, string[]]>([
   expect(harness.ends()).toEqual(ends);
   const staying = ['serf', 'disk', 'none'].filter((id) => !ends.some((end) => end.startsWith(id)));
   expect([harness.sessions(), [...harness.keys.holders()]]).toEqual([staying, staying]);
+});
+
+test('a shutdown does not end a session with only a TTL before that, but `force-leave` does', () => {
+  const harness = new KvHarness();
+  harness.hold('patroni', { nodeChecks: [], ttlMs: 15_000 });
+  harness.hold('vault', { ttlMs: 15_000 });
+  leave(harness);
+  harness.wait(20);
+  expect(harness.sessions()).toEqual(['patroni']);
+  harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: false });
+  expect(harness.sessions()).toEqual([]);
 });
 
 test('a deregistered service ends the sessions of its checks', () => {
@@ -180,12 +191,37 @@ test.each([
     const { index } = harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
     expect(harness.keys.rows.get('A')).toEqual(row && expect.objectContaining(row));
     expect(harness.keys.indexOfKey('A')).toBe(index);
+    harness.wait(1);
     // The delay belongs to the name.
     harness.write(operationOf('delete', 'A'));
     harness.wait(seconds - 3);
     expect([harness.acquire('A', 'B'), harness.acquire('A', 'B')]).toEqual([false, true]);
   },
 );
+
+test('a lock delay is not shortened by the time that the end of its session took to commit', () => {
+  const harness = new KvHarness();
+  harness.hold('A', { lockDelayNs: 5e9 });
+  harness.create('B');
+  const { index } = harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
+  // The leader proposed this one before it had applied the end.
+  harness.expire([], index - 1);
+  harness.wait(60);
+  expect(harness.acquire('A', 'B')).toBe(false);
+  harness.wait(3);
+  expect(harness.acquire('A', 'B')).toBe(true);
+});
+
+test('a new leader does not repeat a lock delay after which the key was acquired', () => {
+  const harness = new KvHarness();
+  harness.hold('A', { lockDelayNs: 1e9 });
+  harness.create('B');
+  harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
+  harness.wait(1);
+  expect(harness.acquire('A', 'B')).toBe(true);
+  harness.beginTerm();
+  expect(harness.acquire('A', 'B')).toBe(true);
+});
 
 test('a release has no lock delay', () => {
   const harness = new KvHarness();

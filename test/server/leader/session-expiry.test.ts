@@ -40,6 +40,19 @@ test('a new leader gives a session its full time again', async () => {
   expect([await existsAfter(19.5), await existsAfter(1.5)]).toEqual([true, false]);
 });
 
+test('a lock delay of 1 ms does not last until the next run of the leader', async () => {
+  const { cluster, leader } = await started();
+  const draft = sessionOf(identityOf(leader.name).node, { lockDelayNs: 1e6, nodeChecks: [] });
+  const acquired: boolean[] = [];
+  for (let round = 0; round < 4; round++) {
+    const { id } = await until(cluster, leader.rpc.call('session.create', draft));
+    const operations = [operationOf('lock', 'k', { session: id })];
+    acquired.push((await until(cluster, leader.rpc.call('kv.write', { operations }))).errors.length === 0);
+    await until(cluster, leader.rpc.call('session.destroy', { id }));
+  }
+  expect(acquired).toEqual([true, true, true, true]);
+});
+
 test('the servers warn when the store has four fifths of its limit, until it is well below that', async () => {
   const { cluster, follower } = await started();
   const warningsAt = async (bytes: number) => {
