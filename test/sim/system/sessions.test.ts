@@ -65,11 +65,13 @@ test('sessions outlive a graceful restart of their agent during which the leader
   expect(await after(20)).toEqual({ held: all, ends: [] });
 });
 
-test('all sessions end when their agent is shut down for longer, and refer to its node.left', async () => {
+test('sessions end when their agent is shut down for longer, one with only a TTL after that, and refer to its node.left', async () => {
   const { host, after } = await start('stop');
   host.stop();
   expect(await after(14)).toEqual({ held: all, ends: [] });
-  expect(await after(3)).toEqual({ held: [], ends: all.map((name) => `${name} leave (node.left)`) });
+  const ends = ['node', 'check', 'none'].map((name) => `${name} leave (node.left)`);
+  expect(await after(3)).toEqual({ held: ['ttl'], ends });
+  expect(await after(30)).toEqual({ held: [], ends: [...ends, 'ttl ttl (node.left)'] });
 });
 
 test.each(['kill', 'power'] as const)(
