@@ -66,8 +66,12 @@ const longSuites = [
   'sim/system/targets',
   'torture/torture',
 ].map((name) => `test/${name}.test.ts`);
-/** CI runs the suites with two versions of Node.js, but these slow ones only once: they test a browser, a peer or a run in virtual time. */
+/** CI runs the suites with two versions of Node.js, but these slow ones only once: they test the documents, a browser, a peer or what also runs in virtual time. */
 const firstRunOnly = [
+  'e2e/demo',
+  'e2e/documents',
+  'e2e/raft/operator',
+  'e2e/raft/raft-cases',
   'e2e/web-page',
   'interop/keys-and-locks',
   'interop/nomad',
