@@ -34,7 +34,7 @@ export interface LeaderTasksLimits {
   readonly liveness?: Partial<LivenessLimits>;
   readonly autopilot?: Partial<AutopilotLimits>;
   readonly retention?: Partial<RetentionLimits>;
-  /** Size limit of the key/value store in bytes. Default 256 MiB. */
+  /** Size limit of the key/value store in bytes. Default 128 MiB. */
   readonly storeBytesMax?: number;
   /** Null or missing: access control is off. */
   readonly acl?: ServerAclConfig | null;
