@@ -9,7 +9,7 @@ type Access = PolicyRule['access'];
 const weights = { deny: 2, write: 1, read: 0 } as const;
 
 /** The catalog ignores the case of these names, so the rules have to do the same. */
-const ignoresCase: ReadonlySet<Resource> = new Set(['agent', 'node', 'service']);
+const ignoresCase: ReadonlySet<Resource> = new Set(['agent', 'node', 'service', 'session']);
 
 export class Authorizer {
   readonly #default: DefaultPolicy;

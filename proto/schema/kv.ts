@@ -15,6 +15,16 @@ export function isWrite({ verb }: { readonly verb: string }): boolean {
   return writeVerbs.has(verb);
 }
 
+export const markRule = 'a name must not begin with a byte order mark (U+FEFF)';
+
+/**
+ * `decode` drops that mark from a string of more than 64 bytes. So the Raft log would have another name than the one whose rule was
+ * checked, and a snapshot another one again.
+ */
+export function hasNoMark(name: string): boolean {
+  return !name.startsWith('\ufeff');
+}
+
 export const urlRule = 'a key must not have "//", and must not be "." or ".."';
 
 /** Otherwise its URL leads to another key, or to all keys. */

@@ -86,7 +86,11 @@ async function verifyJwt(
     // It was issued for another recipient.
     if (BoundAudiences.length === 0 && aud?.length !== 0)
       throw new Error('it has an "aud" claim, but the auth method has no BoundAudiences');
-    if (exp === undefined && Math.max(iat, nbf) + lifetimeSeconds + clockSkewSeconds < nowMs / 1_000) {
+    const ageSeconds = nowMs / 1_000 - Math.max(iat, nbf);
+    if (
+      exp === undefined &&
+      (ageSeconds < -clockSkewSeconds || ageSeconds > lifetimeSeconds + clockSkewSeconds)
+    ) {
       throw new Error(
         `without an "exp" claim, it is valid only for ${lifetimeSeconds} s after "iat" or "nbf"`,
       );

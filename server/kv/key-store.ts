@@ -21,6 +21,8 @@ const tombstoneBytesMax = 4 * 1024 * 1024;
 /** A transaction that changes more keys wakes all queries, which is faster than finding theirs. */
 const trackedChangesMax = 10_000;
 const knownIndexesMax = 1_000;
+/** Anybody may ask for the index of a prefix of 512 KiB. */
+const knownPrefixLengthMax = 1_024;
 
 /** What a row counts for the size limit, in bytes. */
 export function sizeOf(row: Pick<KeyRow, 'key' | 'value'> | undefined): number {
@@ -86,6 +88,7 @@ export class KeyStore {
     index = this.floor;
     for (const { modifyIndex } of valuesWithPrefix(this.#rows, prefix)) index = Math.max(index, modifyIndex);
     for (const deleted of valuesWithPrefix(this.#tombstones, prefix)) index = Math.max(index, deleted);
+    if (prefix.length > knownPrefixLengthMax) return index;
     if (this.#knownIndexes.size >= knownIndexesMax) this.#knownIndexes.clear();
     this.#knownIndexes.set(prefix, index);
     return index;

@@ -276,7 +276,9 @@ export function endSession(change: Change<KvState>, session: SessionRow, reason:
 
 /** The holder has lost the lock of this key, and needs time to notice it. */
 export function startLockDelay({ state, index }: Change<KvState>, key: string, holder: SessionRow): void {
-  const delayMs = Math.min(holder.lockDelayNs / 1e6, lockDelayMsMax);
+  const ownMs = Math.min(holder.lockDelayNs / 1e6, lockDelayMsMax);
+  // After a restore, the delay of the replaced holder can still run.
+  const delayMs = Math.max(ownMs, state.lockDelays.get(key)?.durationMs ?? 0);
   if (delayMs > 0) state.lockDelays.set(key, pendingWait(index, delayMs));
 }
 

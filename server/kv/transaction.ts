@@ -8,6 +8,8 @@ import { isOver, type KvState } from './state.ts';
 
 /** Of all `get-tree` operations together. Every server computes them without a pause. */
 const resultsMax = 250_000;
+/** Characters of their keys and values. The same tree can be read 64 times, and an agent keeps the whole answer in memory. */
+const treeLengthMax = 64 * 1024 * 1024;
 /** A full store must not keep a standby from taking over. So locks with values up to this size may exceed the limit by a tenth. */
 const lockBytesMax = 4 * 1024;
 
@@ -37,7 +39,9 @@ export function applyTransaction(
   }
   keys.commit(rows, changes, change.index, change.catalog.indexes);
   // A new leader would start it again, although it is over.
-  for (const [, after] of changes) if (after?.session) change.state.lockDelays.delete(after.key);
+  for (const [before, after] of changes) {
+    if (after?.session && !before?.session) change.state.lockDelays.delete(after.key);
+  }
   return result;
 }
 
@@ -57,6 +61,7 @@ class Transaction {
   readonly #state: StateHead & KvState;
   readonly #index: number;
   #results: KeyRow[] = [];
+  #treeLength = 0;
 
   constructor(state: StateHead & KvState, rows: Tree<KeyRow>, index: number) {
     this.#state = state;
@@ -172,10 +177,16 @@ class Transaction {
   }
 
   #getTree(prefix: string): Failure | null {
-    if (this.#results.length <= resultsMax)
-      this.#results = this.#results.concat(valuesWithPrefix(this.rows, prefix));
-    if (this.#results.length <= resultsMax) return null;
-    return invalid(`a transaction returns at most ${resultsMax} keys: use GET /v1/kv/PREFIX?recurse`);
+    const fits = () => this.#results.length <= resultsMax && this.#treeLength <= treeLengthMax;
+    if (fits()) {
+      const rows = valuesWithPrefix(this.rows, prefix);
+      for (const { key, value } of rows) this.#treeLength += key.length + value.length;
+      this.#results = this.#results.concat(rows);
+    }
+    if (fits()) return null;
+    return invalid(
+      `a transaction returns at most ${resultsMax} keys and 64 MiB: use GET /v1/kv/PREFIX?recurse`,
+    );
   }
 
   #add(result: KeyRow): null {

@@ -132,7 +132,7 @@ export const lockMutants: readonly Mutant[] = [
     bug: 'a new leader starts a lock delay again after the key was acquired, and refuses its holder',
     locks: 'linearizability',
     file: transaction,
-    from: 'if (after?.session) change.state.lockDelays.delete(after.key);',
+    from: 'if (after?.session && !before?.session) change.state.lockDelays.delete(after.key);',
     to: ';',
   },
   {

@@ -3,7 +3,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock } from '../../../proto/host.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { KeyOperation, KeyQuery, KeyRow } from '../../../proto/rpc.ts';
-import { isWrite, kvBytesMax } from '../../../proto/schema/kv.ts';
+import { hasNoMark, isWrite, kvBytesMax, markRule } from '../../../proto/schema/kv.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { parseUint64, unquoteFlags } from '../../../proto/text/flags-json.ts';
@@ -42,6 +42,7 @@ async function read(request: ApiRequest, context: RouteContext): Promise<ApiResp
   // Consul accepts this spelling of its first releases too.
   const separator = of === 'names' ? request.get('separator') || request.get('seperator') : '';
   const query: KeyQuery = { of, key, separator };
+  checkKey(query);
   // The index of a result can also rise for keys that the token may not read, and when old deletions are forgotten.
   const { rows, headers } = await readTable(context.readers.kv, request, context, query, ({ rows }) =>
     of === 'key' ? `${rows.entries[0]?.modifyIndex}` : rows.digest,
@@ -92,6 +93,7 @@ async function write(
   operation: KeyOperation,
 ): Promise<ApiResponse<boolean>> {
   checkDatacenter(request.get('dc'), context);
+  checkKey(operation);
   const [error] = (await context.rpc.call('kv.write', { operations: [operation] })).errors;
   if (error?.kind === 'denied') throw new ExpectedError('PERMISSION_DENIED', error.what);
   // Without Consul's `rpc error making call`: Patroni looks at the beginning of the text.
@@ -103,6 +105,7 @@ async function transact(request: ApiRequest, context: RouteContext): Promise<Api
   const { rpc, clock } = context;
   checkDatacenter(request.get('dc'), context);
   const operations = (await schemas()).parseOperations(request.body);
+  for (const operation of operations) checkKey(operation);
   const read = operations.some(isWrite)
     ? null
     : await rpc.call('kv.read', { operations, ...readOptions(request) });
@@ -150,6 +153,11 @@ async function jsonWithFlags(
   headers: Headers,
 ): Promise<ApiResponse> {
   return json<never>(await encodeJson(clock, body, request.has('pretty'), unquoteFlags), headers);
+}
+
+/** The servers check it too, but a single mark does not reach them. */
+function checkKey({ key }: { readonly key: string }): void {
+  if (!hasNoMark(key)) throw new ExpectedError('BAD_REQUEST', markRule);
 }
 
 /** '0' if the parameter is missing. */

@@ -1,10 +1,11 @@
 /** The key/value store. Every write is a transaction. */
 import { z } from 'zod';
-import { kvBytesMax, operationsMax } from '../kv.ts';
+import { hasNoMark, kvBytesMax, markRule, operationsMax } from '../kv.ts';
 import { type ReadMetadata, readOptions, readWire } from './read.ts';
 import { call } from './wire.ts';
 
 const index = z.int().nonnegative();
+const key = z.string().max(kvBytesMax).refine(hasNoMark, markRule);
 /** Base64, as the HTTP API has it. A string needs less memory than a buffer, and keeps no larger buffer alive. */
 const value = z
   .string()
@@ -29,7 +30,7 @@ export type KeyRow = Readonly<z.infer<typeof keyRow>>;
 /** One of Consul's verbs, such as `set` or `check-index`. Fields that the verb does not use are ignored. */
 const keyOperation = z.object({
   verb: z.string().max(64),
-  key: z.string().max(kvBytesMax),
+  key,
   value,
   flags,
   index: z.number().nonnegative(),
@@ -55,7 +56,7 @@ export interface TransactionResult {
 const keyQuery = z.object({
   of: z.enum(['key', 'tree', 'names']),
   /** For `tree` and `names` a prefix. */
-  key: z.string().max(kvBytesMax),
+  key,
   /** `names` are cut after its first occurrence behind the prefix; '' cuts nothing. */
   separator: z.string().max(1_024),
 });

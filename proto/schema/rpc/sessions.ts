@@ -1,5 +1,6 @@
 /** Sessions hold locks on keys. They end with their node, one of their checks, or their TTL. */
 import { z } from 'zod';
+import { hasNoMark, markRule } from '../kv.ts';
 import { readWire } from './read.ts';
 import { call, type Nothing } from './wire.ts';
 
@@ -8,7 +9,7 @@ const checkIds = z.array(z.string().max(512)).max(64).readonly();
 
 const sessionDraft = z.object({
   name: z.string().max(512),
-  node: z.string().max(512),
+  node: z.string().max(512).refine(hasNoMark, markRule),
   lockDelayNs: z.number().nonnegative(),
   /** What happens to its keys when it ends. */
   behavior: z.enum(['release', 'delete']),

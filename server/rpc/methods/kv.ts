@@ -25,6 +25,8 @@ export const kvMethods = defineMethods(kvRpc, {
       const access = caller.access();
       const errors = deniedOperations(access, operations);
       if (errors.length > 0) return { results: [], errors };
+      // Reads need no right, but they would fill the Raft log.
+      if (!access.allowsAny('key:write')) throw access.denied('key:write', 'any key');
       const command = {
         kind: 'kv.write',
         v: 1,

@@ -32,6 +32,7 @@ test.each<[string, object, JwtConfig, string]>([
   ['an expiry 2 minutes ago', { exp: now - 120 }, {}, '"exp"'],
   ['a start in 2 minutes', { nbf: now + 120 }, {}, '"nbf"'],
   ['no expiry, issued 4 minutes ago', { iat: now - 240 }, {}, 'without an "exp"'],
+  ['no expiry, issued in the future', { iat: now * 1_000 }, {}, 'without an "exp"'],
   ['no times', {}, {}, 'without an "exp"'],
   ['an algorithm that is not listed', valid, { JWTSupportedAlgs: ['RS256'] }, '"alg"'],
   ['another algorithm than RS256, if none is listed', valid, { JWTSupportedAlgs: [] }, '"alg"'],

@@ -122,3 +122,26 @@ test('a holder whose session is in the snapshot but whose lock is not gets its l
   harness.wait(14);
   expect(harness.acquire('leader', 'B')).toBe(true);
 });
+
+test.each<[string, (harness: KvHarness) => unknown]>([
+  ['a write of the key', (harness) => harness.set('A', 'new')],
+  ['nothing else', () => {}],
+])(
+  'the end of a restored holder does not shorten the lock delay of the one it replaced, after %s',
+  (_, act) => {
+    const harness = new KvHarness();
+    harness.hold('A', { lockDelayNs: 1e6 });
+    harness.create('C');
+    const restore = harness.save();
+    harness.write(op('unlock', 'A', { session: 'A' }));
+    harness.create('B', { lockDelayNs: 60e9 });
+    harness.acquire('A', 'B');
+    restore();
+    act(harness);
+    harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
+    harness.wait(1);
+    expect(harness.acquire('A', 'C')).toBe(false);
+    harness.wait(60);
+    expect(harness.acquire('A', 'C')).toBe(true);
+  },
+);

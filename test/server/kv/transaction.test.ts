@@ -128,3 +128,11 @@ test('locks cannot fill the store beyond a tenth above its limit', () => {
   expect(harness.keys.bytes).toBeGreaterThan(10_000);
   expect(harness.keys.bytes).toBeLessThanOrEqual(11_000);
 });
+
+test('a transaction cannot multiply a large tree by reading it 64 times', () => {
+  const harness = new KvHarness();
+  for (const key of ['a', 'b']) harness.set(key, 'x'.repeat(500_000));
+  const read = (times: number) => harness.write(...Array.from({ length: times }, () => op('get-tree', '')));
+  expect(read(2).results).toHaveLength(4);
+  expect(read(64).errors[0]?.what).toContain('64 MiB');
+});

@@ -8,7 +8,7 @@ import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { applicant, joinTokenOf } from '../enrollment/fixtures.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
-import { sessionOf } from '../kv/fixtures.ts';
+import { operationOf, sessionOf } from '../kv/fixtures.ts';
 import { listQuery, problemQuery } from '../lists/queries.ts';
 import { observed } from '../liveness/fixtures.ts';
 import { deleteToken, management, putToken, tokenOf, writeNode } from './tokens.ts';
@@ -133,7 +133,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'kv.query': [managers, { query: { ...allKeys, of: 'key', key: 'a' }, mode: 'default', maxStaleMs: null }],
   'kv.read': [validTokens, { operations: [], mode: 'default', maxStaleMs: null }],
   'kv.versions': [validTokens, { queries: [allKeys], mode: 'default', maxStaleMs: null }],
-  'kv.write': [validTokens, { operations: [] }],
+  'kv.write': [managers, { operations: [] }],
   'leader.time': [anyone, {}],
   'leader.transfer': [operators, { to: 'x' }],
   'lists.checks': [validTokens, listQuery()],
@@ -265,6 +265,17 @@ test('a follower that is behind accepts a new token, and the leader refuses a de
     { value: { silences: [] } },
     { reason: { code: 'TOKEN_UNKNOWN' } },
   ]);
+});
+
+test('a server refuses names that would lose their byte order mark in the Raft log', async () => {
+  const name = `\ufeff${'a'.repeat(70)}`;
+  const { calls } = shared.leader.handlers!;
+  const answers = Promise.allSettled([
+    calls['kv.write']({ operations: [operationOf('set', name)] }, peers.management),
+    calls['session.create'](sessionOf(name), peers.management),
+  ]);
+  const refused = { reason: { message: expect.stringContaining('U+FEFF') } };
+  expect(await until(shared.cluster, answers)).toMatchObject([refused, refused]);
 });
 
 test('an open stream ends when its token is deleted', async () => {

@@ -293,6 +293,27 @@ test('key rules refuse single keys and writes, and filter lists and transactions
   expect((await send('GET kv/?keys')).json()).toEqual(['app/a', 'app/secret', 'other/a', 'shared/a']);
 });
 
+test('a byte order mark before a long key does not get a write past the rule for that key', async () => {
+  const key = `app/${'a'.repeat(70)}`;
+  const token = await createToken(
+    'key_prefix "" { policy = "write" }\nkey_prefix "app/" { policy = "deny" }',
+  );
+  const answers = [
+    await send(`PUT kv/%EF%BB%BF${key}`, 'x', token),
+    await send('PUT txn', [kv('set', `\ufeff${key}`)], token),
+    await send(`GET kv/%EF%BB%BF${key}`, undefined, token),
+  ];
+  expect(answers.map(({ status }) => status)).toEqual([400, 400, 400]);
+  expect(await answerOf('GET kv/?keys')).toBe('200 []');
+});
+
+test('another spelling of its node does not get a session past the rule for that node', async () => {
+  const token = await createToken(
+    'session_prefix "" { policy = "write" }\nsession "client1" { policy = "deny" }',
+  );
+  expect((await send('PUT session/create', { Node: 'CLIENT1' }, token)).status).toBe(403);
+});
+
 test('a blocking query does not return for a key that its token may not read', async () => {
   const token = await createToken(appRules);
   await send('PUT kv/app/a');
