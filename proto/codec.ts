@@ -30,9 +30,12 @@ for (const type of foreignExtensions) {
 
 const packr = new Packr({ useRecords: false, int64AsType: 'number', copyBuffers: false });
 
+const byteOrderMark = Buffer.from('\ufeff');
+
 /** Throws TOO_LARGE beyond the limit. The returned bytes are not reused. */
 export function encode(value: unknown, limit?: CodecLimit): Uint8Array {
-  const bytes = packr.pack(value);
+  let bytes = packr.pack(value);
+  if (bytes.includes(byteOrderMark)) bytes = packr.pack(withDoubledMarks(value));
   refuseOversize(bytes.length, limit, 'encoded value');
   return bytes;
 }
@@ -48,6 +51,19 @@ export function decode(bytes: Uint8Array, limit?: CodecLimit): unknown {
   } catch (error) {
     throw new ExpectedError('PROTOCOL', `bytes are not a valid value: ${messageOf(error)}`, { cause: error });
   }
+}
+
+/**
+ * msgpackr drops a byte order mark at the start of a string of more than 64 bytes when it decodes. The Raft log would then have another
+ * name than the one whose rule was checked, and a snapshot another one again.
+ */
+function withDoubledMarks(value: unknown): unknown {
+  if (typeof value === 'string') {
+    return value.startsWith('\ufeff') && Buffer.byteLength(value) > 64 ? `\ufeff${value}` : value;
+  }
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  if (Array.isArray(value)) return value.map(withDoubledMarks);
+  return Object.fromEntries(Object.entries(value).map((entry) => entry.map(withDoubledMarks)));
 }
 
 function refuseOversize(length: number, limit: CodecLimit | undefined, what: string): void {

@@ -37,7 +37,7 @@ export function parseDuration(text: string): ParsedDuration {
     if (number === undefined) return invalid;
     const unit = /^[^\d.]*/.exec(rest.slice(number.length))![0];
     if (unit === '') return { ok: false, message: `time: missing unit in duration "${text}"` };
-    const factor = unitMs[unit];
+    const factor = Object.hasOwn(unitMs, unit) ? unitMs[unit] : undefined;
     if (factor === undefined) {
       return { ok: false, message: `time: unknown unit "${unit}" in duration "${text}"` };
     }

@@ -24,6 +24,8 @@ const knownIndexesMax = 1_000;
 /** The index of a prefix with this many keys is updated by each write, because finding it again takes long. */
 const largePrefixKeys = 5_000;
 const largePrefixesMax = 32;
+/** Anybody may ask for the index of a prefix of 512 KiB. */
+const knownPrefixLengthMax = 1_024;
 
 /** What a row counts for the size limit, in bytes. */
 export function sizeOf(row: Pick<KeyRow, 'key' | 'value'> | undefined): number {
@@ -118,6 +120,7 @@ export class KeyStore {
       count++;
     });
     for (const deleted of valuesWithPrefix(this.#tombstones, prefix)) index = Math.max(index, deleted);
+    if (prefix.length > knownPrefixLengthMax) return index;
     if (this.#knownIndexes.size >= knownIndexesMax) this.#knownIndexes.clear();
     (count < largePrefixKeys ? this.#knownIndexes : this.#largePrefixes).set(prefix, index);
     if (this.#largePrefixes.size > largePrefixesMax)

@@ -113,3 +113,14 @@ test('input cannot create regular expressions, dates or sets, or change a protot
   decode(new Uint8Array([0x81, 0xa9, ...new TextEncoder().encode('__proto__'), 0x81, 0xa1, 0x78, 1]));
   expect(({} as { x?: number }).x).toBeUndefined();
 });
+
+test.each([0, 13, 58, 59, 61, 62, 63, 300, 70_000])(
+  'a string of %i characters keeps the byte order marks before them',
+  (length) => {
+    for (const marks of ['\ufeff', '\ufeff\ufeff']) {
+      const text = marks + 'x'.repeat(length);
+      const value = { list: [text, null], [text]: encode(text) };
+      expect(decode(encode(value))).toEqual(value);
+    }
+  },
+);

@@ -15,6 +15,9 @@ import type { ApiRequest } from '../request.ts';
 const ttlMsMin = 10_000;
 const ttlMsMax = 24 * 3_600_000;
 
+/** Go clients read it into 63 bits. */
+const lockDelayNsMax = 9e18;
+
 const name = text.max(512);
 const ids = z.array(name).max(32).optional();
 
@@ -22,7 +25,7 @@ const sessionInput = z.object({
   name: name.optional(),
   node: name.optional().describe('Default: the node of this agent.'),
   lock_delay: z
-    .union([text, z.number()])
+    .union([text, z.number().max(lockDelayNsMax)])
     .optional()
     .describe(
       'How long nobody can acquire its keys after its end, at most 60 s. Default: `15s`. A number below 1000 is in seconds, others in nanoseconds.',

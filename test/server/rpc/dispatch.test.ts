@@ -133,7 +133,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'kv.query': [managers, { query: { ...allKeys, of: 'key', key: 'a' }, mode: 'default', maxStaleMs: null }],
   'kv.read': [validTokens, { operations: [], mode: 'default', maxStaleMs: null }],
   'kv.versions': [validTokens, { queries: [allKeys], mode: 'default', maxStaleMs: null }],
-  'kv.write': [validTokens, { operations: [] }],
+  'kv.write': [managers, { operations: [] }],
   'leader.time': [anyone, {}],
   'leader.transfer': [operators, { to: 'x' }],
   'lists.checks': [validTokens, listQuery()],

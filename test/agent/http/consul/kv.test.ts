@@ -221,6 +221,8 @@ test.each([
     { TTL: 10 },
     '400 Request decode failed: json: cannot unmarshal number into Go struct field .TTL of type string',
   ],
+  [{ LockDelay: 1e308 }, expect.stringMatching(/^400 .*LockDelay/)],
+  [{ LockDelay: '1constructor' }, expect.stringMatching(/^400 .*unknown unit/)],
   [{ Behavior: 'x' }, "500 Invalid Behavior setting 'x'"],
   [{ Node: 'x' }, '500 Missing node registration'],
   [{ Checks: ['w'] }, "500 Missing check 'w' registration"],
@@ -291,6 +293,22 @@ test('key rules refuse single keys and writes, and filter lists and transactions
     ]);
   }
   expect((await send('GET kv/?keys')).json()).toEqual(['app/a', 'app/secret', 'other/a', 'shared/a']);
+});
+
+test('a long key keeps its byte order mark, so it is not the key of another rule', async () => {
+  const key = `app/${'a'.repeat(70)}`;
+  const token = await createToken(
+    'key_prefix "" { policy = "write" }\nkey_prefix "app/" { policy = "deny" }',
+  );
+  expect(await answerOf(`PUT kv/%EF%BB%BF${key}`, 'x', token)).toBe('200 true');
+  expect((await send('GET kv/?keys')).json()).toEqual([`\ufeff${key}`]);
+});
+
+test('another spelling of its node does not get a session past the rule for that node', async () => {
+  const token = await createToken(
+    'session_prefix "" { policy = "write" }\nsession "client1" { policy = "deny" }',
+  );
+  expect((await send('PUT session/create', { Node: 'CLIENT1' }, token)).status).toBe(403);
 });
 
 test('a blocking query does not return for a key that its token may not read', async () => {
