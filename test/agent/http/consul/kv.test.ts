@@ -227,7 +227,7 @@ test.each([
   [{ Node: 'x' }, '500 Missing node registration'],
   [{ Checks: ['w'] }, "500 Missing check 'w' registration"],
 ])('the session %j is refused: %s', async (body, answer) => {
-  expect(await answerOf('PUT session/create', body)).toBe(answer);
+  expect(await answerOf('PUT session/create', body)).toEqual(answer);
 });
 
 test.each([
