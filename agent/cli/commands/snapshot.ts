@@ -41,7 +41,7 @@ export function command(io: Io): Command {
   );
   snapshot.addCommand(
     withAgent(new Command('restore'))
-      .description('Restore a snapshot (replaces the current catalog).')
+      .description('Restore a snapshot (replaces catalog, keys and locks).')
       .argument('<file>', 'saved snapshot, or a file in data_dir/snapshots')
       .action((file: string, options: SharedOptions) => restore(file, options, io)),
   );
@@ -80,7 +80,7 @@ async function restore(file: string, options: SharedOptions, io: Io): Promise<vo
   );
   if (options.format === 'json') return printJson(io, facts);
   await io.print(
-    `Restored ${facts.Nodes} nodes and ${facts.Checks} checks (Raft index ${facts.Index}). Agents that are connected keep their current state.\n`,
+    `Restored ${facts.Nodes} nodes, ${facts.Checks} checks, ${facts.Keys} keys and ${facts.Sessions} sessions (Raft index ${facts.Index}). Agents that are connected keep their current services and checks.\n`,
   );
 }
 
@@ -108,7 +108,7 @@ async function inspect(file: string, io: Io): Promise<Facts> {
       if (await isArchive(file)) await readArchive(createReadStream(file), handler);
       else await readSnapshot(file, handler);
     });
-    const { catalog } = builder.finish();
+    const { catalog, keys, sessions } = builder.finish();
     const nodes = catalog.nodes();
     const { meta, clusterId, nodeId, logId, firstOffset, lastOffset } = read!.header;
     return {
@@ -122,6 +122,8 @@ async function inspect(file: string, io: Io): Promise<Facts> {
       Voters: meta.membership.voters.length,
       Nodes: nodes.length,
       Checks: nodes.reduce((sum, { name }) => sum + catalog.checksOf(name).length, 0),
+      Keys: keys.rows.size,
+      Sessions: sessions.size,
       Bytes: read!.size,
     };
   } catch (error) {

@@ -1,13 +1,15 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { RealDisk } from '../../../../agent/host/disk.ts';
 import { writeSnapshot } from '../../../../proto/store/snapshot-file.ts';
 import { encodeState, viewState } from '../../../../server/fsm/snapshot.ts';
 import { emptyState } from '../../../../server/fsm/state.ts';
+import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
 
+const agent = new AgentHarness(afterAll);
 let folder = '';
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'rollcall-snapshot-'));
@@ -37,4 +39,14 @@ test('snapshot inspect rejects a file with a single flipped bit', async () => {
       expect.stringMatching(/^rollcall: \S+a\.snapshot: (not a snapshot|the |format |wrong |unexpected )/),
     ]);
   }
+});
+
+test('snapshot save and restore say how many keys and sessions a snapshot has', async () => {
+  await agent.startForSessions();
+  for (const key of ['a', 'b']) await agent.request('PUT', `/v1/kv/${key}`);
+  await agent.request('PUT', '/v1/session/create');
+  const snapshot = (verb: string) =>
+    rollcall(['snapshot', verb, join(folder, 'a.snap'), '--http-addr', agent.url]);
+  expect((await snapshot('save')).out).toMatch(/^Keys +2\nSessions +1$/m);
+  expect((await snapshot('restore')).out).toContain('2 keys and 1 sessions');
 });
