@@ -51,6 +51,7 @@ export class Api {
   readonly #signal: AbortSignal | undefined;
   readonly #progress: Io['progress'];
   #dispatcher: Promise<Dispatcher> | undefined;
+  #wasFiltered = false;
 
   /** `address` is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]. Throws `Exit` if it is invalid. */
   constructor(
@@ -62,6 +63,11 @@ export class Api {
     this.#tls = tls;
     this.#signal = signal;
     this.#progress = progress;
+  }
+
+  /** Whether a response has said that it omits rows that the token may not read. The anonymous token is never told. */
+  get wasFiltered(): boolean {
+    return this.#wasFiltered;
   }
 
   /** Connects for undici, with TLS if the address asks for it. */
@@ -144,6 +150,7 @@ export class Api {
     const response = await this.#progress(`Waiting for ${this.base}`, send).catch((error) => {
       throw unreachable(this.base, error);
     });
+    this.#wasFiltered ||= response.headers['x-consul-results-filtered-by-acls'] === 'true';
     if (response.statusCode < 400) return response;
     throw new HttpError(response.statusCode, await response.body.text());
   }

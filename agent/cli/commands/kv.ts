@@ -14,6 +14,7 @@ import {
   withAgent,
   withConnection,
 } from '../common-options.ts';
+import type { Query } from '../http-api.ts';
 import { formatExport, importEntries, parseExport } from '../kv/export-file.ts';
 import { decodeBase64, keyPath, type Pair, readKeys } from '../kv/keys.ts';
 import { Exit, exitFailed, exitUsage, type Io, isTerminal, stripControlChars } from '../terminal.ts';
@@ -64,7 +65,7 @@ export function command(io: Io): Command {
     .option('--stale', staleHelp)
     .action(async (prefix: string, options: GetOptions) => {
       const query = { recurse: '', stale: options.stale ? '' : undefined };
-      await io.print(formatExport(await readKeys(apiOf(options, io), prefix, query)));
+      await io.print(formatExport(await read(prefix, query, options, io)));
     });
   withConnection(kv.command('import'))
     .description('Write the keys of an export. Other keys stay.')
@@ -94,16 +95,24 @@ function withCas(subcommand: Command, more: string): Command {
   return withConnection(subcommand);
 }
 
+/** Warns about hidden keys, so that nobody takes an incomplete export for a backup. */
+async function read<Row = Pair>(key: string, query: Query, options: AgentOptions, io: Io): Promise<Row[]> {
+  const api = apiOf(options, io);
+  const rows = await readKeys<Row>(api, key, query);
+  if (api.wasFiltered)
+    await io.printError("rollcall: the output is incomplete: the token lacks 'key:read' for some keys\n");
+  return rows;
+}
+
 async function get(key: string, options: GetOptions, io: Io): Promise<void> {
   const { recurse, keys, separator, format } = options;
-  const api = apiOf(options, io);
   const stale = options.stale ? '' : undefined;
   if (keys) {
-    const names = await readKeys<string>(api, key, { keys: '', separator, stale });
+    const names = await read<string>(key, { keys: '', separator, stale }, options, io);
     return format === 'json' ? printJson(io, names) : printLines(io, names);
   }
   if (key === '' && !recurse) throw new Exit(exitUsage, 'name a key, or use --recurse or --keys');
-  const pairs = await readKeys(api, key, { recurse: recurse ? '' : undefined, stale });
+  const pairs = await read(key, { recurse: recurse ? '' : undefined, stale }, options, io);
   if (pairs.length === 0 && !recurse) throw new Exit(exitFailed, `there is no key ${key}`);
   if (format === 'json')
     return io.print(`${unquoteFlags(JSON.stringify(recurse ? pairs : pairs[0], null, 2))}\n`);

@@ -124,3 +124,15 @@ test.each([
     `rollcall: no\nImported 64 of 70 keys, those before k1064.${rest} The import can be repeated.\n`,
   );
 });
+
+test('kv export and lists of keys warn when the token may not read all keys', async () => {
+  const headers = { 'X-Consul-Results-Filtered-By-ACLs': 'true' };
+  const { address } = await fakeAgent(() => ({ status: 404, headers }));
+  for (const words of [['export'], ['get', '--recurse'], ['get', '--keys']]) {
+    expect(await rollcall(['kv', ...words, '--http-addr', address])).toMatchObject({
+      code: 0,
+      error: "rollcall: the output is incomplete: the token lacks 'key:read' for some keys\n",
+    });
+    expect((await kv(...words)).error).toBe('');
+  }
+});
