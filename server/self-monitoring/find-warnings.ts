@@ -76,7 +76,7 @@ function storeWarning(leader: LeaderContext): WarningDraft | null {
   const { bytes } = leader.state().keys;
   if (bytes < leader.storeBytesMax * storeShare[isOpen ? 'end' : 'begin']) return null;
   const [used, limit] = [bytes, leader.storeBytesMax].map((each) => (each / 2 ** 20).toFixed(1));
-  const output = `The key/value store has ${used} of at most ${limit} MiB. Writes fail when it is full. Delete keys, or raise limits.kv_max_store_size on all servers.`;
+  const output = `The key/value store has reached ${used} of at most ${limit} MiB. Writes fail when it is full. Delete keys, or raise limits.kv_max_store_size on all servers.`;
   return { ...draft, output };
 }
 

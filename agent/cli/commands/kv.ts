@@ -171,7 +171,11 @@ async function remove(written: string, options: WriteOptions, io: Io): Promise<v
   // An empty variable in a script must not delete all keys.
   if ((recurse ? written : key) === '')
     throw new Exit(exitUsage, 'the key must not be empty; `--recurse /` deletes all keys');
-  const answer = await apiOf(options, io).delete(keyPath(key), { cas, recurse: recurse ? '' : undefined });
+  const api = apiOf(options, io);
+  // The API does not tell, and `delete dir` must not look as if it had deleted `dir/`.
+  if (!recurse && (await readKeys(api, key, {})).length === 0)
+    return io.print(`There is no key ${key}. --recurse deletes the keys with a prefix.\n`);
+  const answer = await api.delete(keyPath(key), { cas, recurse: recurse ? '' : undefined });
   if (answer.trim() !== 'true')
     throw new Exit(exitFailed, `${key} was not deleted: its ModifyIndex is not ${cas}`);
   await io.print(`Deleted ${recurse ? `all keys${key && ` that begin with ${key}`}` : key}.\n`);

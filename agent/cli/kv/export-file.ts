@@ -25,7 +25,8 @@ export function parseExport(text: string, prefix: string): Entry[] {
   try {
     list = JSON.parse(quoteFlags(text));
   } catch (error) {
-    throw invalid(`the data is not JSON (${messageOf(error)}); write @FILE to read a file`);
+    const hint = /^[\w./-]+$/.test(text) ? `; write @${text} to read a file` : '';
+    throw invalid(`the data is not JSON (${messageOf(error)})${hint}`);
   }
   if (!Array.isArray(list)) throw invalid('the data must be a JSON list, as `rollcall kv export` prints it');
   return list.map((item, at) => {

@@ -6,7 +6,7 @@ import { every } from '../../../proto/tasks.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { HttpError, parseJson } from '../http-api.ts';
 import { type KeyApi, type Pair, readKeys, transact } from '../kv/keys.ts';
-import { Exit, exitFailed } from '../terminal.ts';
+import { Exit, exitFailed, stripControlChars } from '../terminal.ts';
 
 export interface LockSettings {
   readonly key: string;
@@ -71,7 +71,7 @@ export class Lock {
         held = await this.#request((api) => this.#attempt(api), signal);
         if (held?.Session === this.#session) return held.ModifyIndex;
         if (held !== undefined) {
-          onWaiting(`the session ${held.Session} holds it`);
+          onWaiting(`${await this.#describe(held.Session!, signal)} holds it`);
           const query = {
             index: `${held.ModifyIndex}`,
             wait: `${Math.ceil(Math.min(blockingMsMax, leftMs()))}ms`,
@@ -133,6 +133,16 @@ export class Lock {
     if (refusal.includes('lock delay')) this.#ports.onWaiting('it is in the lock delay of its last holder');
     this.#needsSession = refusal.startsWith('invalid session');
     return pairs.at(-1);
+  }
+
+  /** With its name and node, if the token may read them. */
+  async #describe(id: string, signal: AbortSignal): Promise<string> {
+    const read = async (api: KeyApi) =>
+      parseJson<Array<{ Name: string; Node: string }>>(await api.get(`/v1/session/info/${id}`), api.base);
+    const [found] = await this.#request(read, signal).catch(() => []);
+    return stripControlChars(
+      `the session ${id}${found ? ` (${JSON.stringify(found.Name)} on ${found.Node})` : ''}`,
+    );
   }
 
   /** A transaction, because an agent may answer a GET with the result of a call that began earlier. */

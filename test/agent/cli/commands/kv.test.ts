@@ -25,6 +25,7 @@ test('kv get prints a value, the values with a prefix, or their names', async ()
     /^Flags +18446744073709551615\n.*^Session +-\nValue +two\n$/ms,
   );
   expect(await out('get', '--format', 'json', 'app/db/url')).toContain(`"Flags": ${flagsMax},`);
+  expect(await out('delete', 'app')).toMatch(/^There is no key app\./);
   expect(await out('delete', '--recurse', 'app/')).toBe('Deleted all keys that begin with app/.\n');
   expect(await kv('get', 'app/a b?')).toEqual({
     code: 1,
