@@ -56,7 +56,7 @@ const callers: readonly Mutant[] = [
     bug: 'the leader runs a forwarded call with the rights of a server',
     test: 'test/server/rpc/dispatch.test.ts',
     file: 'server/rpc/dispatch.ts',
-    from: 'relay,\n        ...caller.credentials,',
+    from: 'relay,\n          ...caller.credentials,',
     to: 'relay,',
   },
   {

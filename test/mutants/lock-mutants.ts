@@ -28,8 +28,8 @@ export const lockMutants: readonly Mutant[] = [
     bug: 'a refused transaction keeps its first writes',
     locks: 'linearizability',
     file: transaction,
-    from: 'if (result.errors.length > 0 || changes.length === 0)',
-    to: 'if (changes.length === 0)',
+    from: 'if (result.errors.length > 0 || (changes.length === 0',
+    to: 'if ((changes.length === 0',
   },
   {
     name: 'cas-accepts-older-index',
