@@ -2,25 +2,25 @@
 import { expect, test } from 'vitest';
 import { repeatLocksRun, runLocksSeed } from './run-locks.ts';
 
-const seeds = process.env.ROLLCALL_LONG_ROUNDS ? [1, 2, 3, 4, 5, 6, 7] : [1];
+const seedsMin = process.env.ROLLCALL_LONG_ROUNDS ? 7 : 1;
+const seedsMax = 20;
 
 test('under faults, keys and transactions are linearizable, a lock has one holder, and sessions end neither early nor never', async () => {
-  const covered: string[] = [];
-  for (const seed of seeds) {
+  const uncovered = new Set([
+    'unknown outcomes',
+    'refused transactions',
+    'read-only transactions',
+    'woken queries',
+    'locks refused in the lock delay',
+    'locks ended by expiry',
+    'locks ended by a check',
+  ]);
+  // Any change of the servers alters what a seed does, so it goes on until each case has occurred.
+  for (let seed = 1; seed <= seedsMin || (uncovered.size > 0 && seed <= seedsMax); seed++) {
     const options = { seed, minutes: 0.5 };
     const { violations, counts } = await runLocksSeed(options);
     expect(violations, `repeat with: ${repeatLocksRun(options)}`).toEqual([]);
-    covered.push(...Object.keys(counts));
+    for (const name of Object.keys(counts)) uncovered.delete(name);
   }
-  expect(covered).toEqual(
-    expect.arrayContaining([
-      'unknown outcomes',
-      'refused transactions',
-      'read-only transactions',
-      'woken queries',
-      'locks refused in the lock delay',
-      'locks ended by expiry',
-      'locks ended by a check',
-    ]),
-  );
+  expect([...uncovered]).toEqual([]);
 });
