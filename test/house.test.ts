@@ -35,7 +35,7 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^server\//, /^(server|proto)\//],
   [/^agent\/(config|sync)\//, /^(agent\/(?!cli\/|local\/)|checks\/|proto\/)/],
   [/^agent\/cli\//, /./],
-  [/^agent\/ui\//, /^(agent\/(ui|client)|proto)\/|^agent\/http\/.*-schemas\.ts$/],
+  [/^agent\/(ui|text)\//, /^(agent\/(ui|text|client)|proto)\/|^agent\/http\/.*-schemas\.ts$/],
   [/^agent\/(dns|reads|watches)\//, /^(agent\/(?!cli\/|http\/)|checks\/|proto\/)/],
   [/^agent\//, /^(agent\/(?!cli\/)|checks\/|proto\/)/],
 ];
@@ -65,10 +65,16 @@ test('files import only from the folders that the rules allow', () => {
   expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
 });
 
+// The build of the web page replaces everything in dist/agent/ui, so compiled modules there would be missing at run time.
+test('only the web page imports from agent/ui', () => {
+  const wrong = imports.filter(({ from, to }) => to.startsWith('agent/ui/') && !from.startsWith('agent/ui/'));
+  expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+});
+
 test('handlers, commands and the page import only types from route schemas, which need zod', () => {
   const wrong = [...texts].filter(
     ([path, text]) =>
-      /^agent\/(http|cli|ui)\//.test(path) &&
+      /^agent\/(http|cli|ui|text)\//.test(path) &&
       !path.endsWith('-schemas.ts') &&
       /^import (?!type )[^;]*-schemas\.ts';/m.test(text),
   );

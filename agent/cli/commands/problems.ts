@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { countProblems, notifiedText } from '../../../proto/problem-summary.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
-import { expectedText, headlineOf, nodesText, outputOf } from '../../ui/text/problems.ts';
+import { expectedText, headlineOf, nodesText, outputOf } from '../../text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { timeOrAge } from '../output/age.ts';
 import { paintStatus } from '../output/colors.ts';

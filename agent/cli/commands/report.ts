@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander';
 import type { Figures, Report } from '../../../proto/schema/report.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
-import { figureColumns, formatSeconds, notesOf, periodText, reportCsv } from '../../ui/text/report.ts';
+import { figureColumns, formatSeconds, notesOf, periodText, reportCsv } from '../../text/report.ts';
 import { type AgentOptions, apiOf, printJson, withConnection } from '../common-options.ts';
 import { HttpError } from '../http-api.ts';
 import { warnIfHidden } from '../names.ts';

@@ -2,7 +2,7 @@
 
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { ApiHistory } from '../../http/events/history-schemas.ts';
-import { formatUptime } from '../../ui/text/report.ts';
+import { formatUptime } from '../../text/report.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { timeOrAge } from './age.ts';
 import { firstLine, formatTable } from './table.ts';

@@ -1,7 +1,7 @@
 /** The lists of `rollcall top`. */
 import { notifiedText } from '../../../proto/problem-summary.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
-import { outputOf } from '../../ui/text/problems.ts';
+import { outputOf } from '../../text/problems.ts';
 import { stateOf, typeOf } from '../commands/members.ts';
 import { ago } from '../output/age.ts';
 import { formatEvidence } from '../output/format-evidence.ts';

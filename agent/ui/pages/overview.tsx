@@ -2,6 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import { eventKinds } from '../../../proto/schema/constants.ts';
+import { expectedText, headlineOf, nodesText } from '../../text/problems.ts';
 import { problemCounts, useAllProblems, useList } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
 import { EventList } from '../history/event-list.tsx';
@@ -12,7 +13,6 @@ import { ProblemEntries, ProblemList, problemsPerPage } from '../parts/problem-l
 import { ServiceCards } from '../parts/service-cards.tsx';
 import { toneOf } from '../parts/status.tsx';
 import { href } from '../route.ts';
-import { expectedText, headlineOf, nodesText } from '../text/problems.ts';
 import { BrokenReceivers } from './notifications.tsx';
 
 /** Of no interest during an outage. */

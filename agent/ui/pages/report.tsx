@@ -2,13 +2,13 @@
 import { useState } from 'preact/hooks';
 import type { Report as ApiReport } from '../../../proto/schema/report.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import { figureColumns, notesOf, periodText, reportCsv } from '../../text/report.ts';
 import { type Params, request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { usePager } from '../parts/pager.tsx';
 import { Choice } from '../parts/search.tsx';
 import { type Columns, Table } from '../parts/table.tsx';
 import { nodeHref, query, serviceHref, setQuery } from '../route.ts';
-import { figureColumns, notesOf, periodText, reportCsv } from '../text/report.ts';
 
 const everyMs = 60_000;
 const rowsPerPage = 100;

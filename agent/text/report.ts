@@ -1,6 +1,6 @@
 /** The uptime report as text, for the page and for `rollcall report`. */
-import type { Figures, Report } from '../../../proto/schema/report.ts';
-import { Calendar } from '../../../proto/text/period.ts';
+import type { Figures, Report } from '../../proto/schema/report.ts';
+import { Calendar } from '../../proto/text/period.ts';
 
 /** What the page and the table show of the figures, by heading. */
 export const figureColumns: Readonly<Record<string, (figures: Figures) => string>> = {

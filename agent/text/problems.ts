@@ -1,6 +1,6 @@
 /** The texts about problems that the web page, `rollcall problems` and `rollcall top` share. */
-import type { ProblemCounts } from '../../../proto/schema/lists.ts';
-import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
+import type { ProblemCounts } from '../../proto/schema/lists.ts';
+import type { ApiProblem } from '../http/notify/problems-schemas.ts';
 
 function countText(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { headlineOf, outputOf } from '../../../../agent/ui/text/problems.ts';
-import { countProblems } from '../../../../proto/problem-summary.ts';
-import { noProblems, problem } from '../problem.ts';
+import { headlineOf, outputOf } from '../../../agent/text/problems.ts';
+import { countProblems } from '../../../proto/problem-summary.ts';
+import { noProblems, problem } from '../ui/problem.ts';
 
 test.each([
   ['nothing', 'Everything is passing', {}],
