@@ -2,11 +2,28 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vite';
 
+/**
+ * Writes `bundled-packages.json` for the SBOM: the folders of the packages whose code is in the page, such as `node_modules/preact`.
+ * Vite's option `build.license` would list `preact/hooks` as a package "preact-hooks", which is not what the page contains.
+ */
+const listBundledPackages = {
+  name: 'list-bundled-packages',
+  generateBundle(_, bundle) {
+    const modules = Object.values(bundle).flatMap((file) => file.moduleIds ?? []);
+    const folders = modules.flatMap(
+      (path) => path.match(/(node_modules\/(@[^/]+\/)?[^/]+\/)+/)?.[0].slice(0, -1) ?? [],
+    );
+    const source = JSON.stringify([...new Set(folders)].sort());
+    this.emitFile({ type: 'asset', fileName: 'bundled-packages.json', source });
+  },
+};
+
 export default defineConfig({
   root: fileURLToPath(new URL('.', import.meta.url)),
   // A proxy may serve the page below any path.
   base: './',
   logLevel: 'warn',
+  plugins: [listBundledPackages],
   esbuild: { jsx: 'automatic', jsxImportSource: 'preact' },
   build: {
     outDir: fileURLToPath(new URL('../../dist/agent/ui', import.meta.url)),
