@@ -1,0 +1,15 @@
+# You must set these two:
+#   rollcall_version          the version that every host should have, such as 0.1.0
+#   rollcall_package_folder   the absolute path of the folder with the packages, on the machine that runs Ansible
+
+# deb or rpm.
+rollcall_package_format: "{{ 'deb' if ansible_facts.os_family == 'Debian' else 'rpm' }}"
+
+# Further options of `rpm --upgrade`.
+rollcall_rpm_options: []
+
+# Further options of `rollcall init` and `rollcall enroll`, such as [--node, web-1]. They apply only when a host enrolls.
+rollcall_enroll_options: []
+
+# The role asks this many times whether the cluster is healthy, with pauses of 2 seconds, before it gives up.
+rollcall_health_attempts: 150

@@ -1,0 +1,44 @@
+- name: Read the installed version
+  ansible.builtin.command:
+    argv: "{{ rollcall_format.query }}"
+  register: rollcall_installed
+  # Both package managers exit with 1 if the package is not installed.
+  failed_when: rollcall_installed.rc > 1
+  changed_when: false
+  check_mode: false
+
+- name: Find out whether this host is enrolled
+  ansible.builtin.command: "{{ rollcall_enrollment_test }}"
+  register: rollcall_enrolled
+  failed_when: rollcall_enrolled.rc > 1
+  changed_when: false
+  check_mode: false
+
+- name: Install or upgrade the package
+  ansible.builtin.include_tasks: install.yml
+  when: rollcall_installed.stdout != 'installed ' ~ rollcall_package_version
+
+- name: Enroll this host
+  ansible.builtin.include_tasks: enroll.yml
+  when: rollcall_enrolled.rc != 0
+
+- name: Enable and start the service
+  ansible.builtin.systemd:
+    name: rollcall
+    enabled: true
+    state: started
+  # With --check, the package was not really installed, so there may be no service.
+  when: not ansible_check_mode or rollcall_installed.stdout is match('installed ')
+
+- name: Wait until the cluster is healthy with this server
+  ansible.builtin.include_tasks: wait-for-servers.yml
+  when: not ansible_check_mode and rollcall_role == 'server'
+
+- name: Wait until this client agent has synced with a server
+  ansible.builtin.command: rollcall info --format json
+  register: rollcall_info
+  until: rollcall_info.rc == 0 and (rollcall_info.stdout | from_json).Sync.ComparedAt != ''
+  retries: "{{ rollcall_health_attempts }}"
+  delay: 2
+  changed_when: false
+  when: not ansible_check_mode and rollcall_role == 'client'

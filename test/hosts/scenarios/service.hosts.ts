@@ -1,0 +1,107 @@
+/** The systemd service of the Debian package on a single host: its restrictions, the drop-ins of docs/install.md, and its watchdog. */
+import { expect } from 'vitest';
+import { agentPid, get } from '../cluster.ts';
+import { follow } from '../documents.ts';
+import { install } from '../packages.ts';
+import { Scenario } from '../scenario.ts';
+
+const scenario = new Scenario('service');
+const { step } = scenario;
+const host = scenario.host('single', { interfaces: { eth0: '10.20.0.11' } });
+
+const config = `
+server: true
+bootstrap_expect: 1
+encrypt: \${file:/run/credentials/rollcall.service/rollcall.encrypt}
+enable_local_script_checks: true
+checks:
+  - {id: identity, args: [sh, -c, 'echo "user=$(id -un) socket=$NOTIFY_SOCKET."'], interval: 3s}
+  - {id: temporary-file, args: [mktemp], interval: 3s}
+  - {id: other-file, args: [touch, /srv/open-to-all/file], interval: 3s}
+  - {id: sudo, args: [sudo, -n, id], interval: 3s}
+  - {id: ping, icmp: 10.20.0.1, interval: 3s}
+  - {id: crash-loop, os_service: crash-loop, interval: 3s}
+`;
+
+step('the service is ready when systemctl returns, and uses the gossip key of a credential', async () => {
+  await install(host);
+  await host.write('/etc/rollcall.d/agent.yaml', config);
+  await host.write('/etc/sudoers.d/rollcall', 'rollcall ALL=NOPASSWD: /usr/bin/id\n', '440');
+  await host.run('install --directory --mode=777 /srv/open-to-all');
+  const key = await host.run('rollcall keygen');
+  await host.write('/etc/credstore/rollcall.encrypt', key, '600');
+  expect(await host.run('systemctl enable --now rollcall; rollcall keyring list')).toContain(key);
+});
+
+step('the agent runs as its own user, without capabilities, and its data is private', async () => {
+  const pid = await agentPid(host);
+  expect(await host.run(`ps -o user= ${pid}`)).toBe('rollcall');
+  expect(await host.run(`cat /proc/${pid}/status`)).toMatch(/^CapBnd:\s+0+$/m);
+  expect(await host.run('stat --format="%U %a" /var/lib/rollcall')).toBe('rollcall 700');
+});
+
+step('the package has man pages and shell completion', async () => {
+  await host.run('ls /usr/share/man/man1/rollcall.1.gz /usr/share/bash-completion/completions/rollcall');
+});
+
+step('a script runs as the same user, and cannot send messages to systemd', async () => {
+  await expect.poll(() => resultOf('identity')).toContain('passing: user=rollcall socket=.');
+});
+
+step('a script can write temporary files, but no others', async () => {
+  await expect.poll(() => resultOf('temporary-file')).toContain('passing: /tmp/tmp.');
+  await expect.poll(() => resultOf('other-file')).toContain('Read-only file system');
+});
+
+step('a unit in a crash loop is critical', async () => {
+  await host.run('systemd-run --unit=crash-loop --property=Restart=always --property=RestartSec=5 false');
+  await expect.poll(() => resultOf('crash-loop')).toMatch(/^critical: .*auto-restart/);
+});
+
+step('an ICMP check names the missing capability, and works with the drop-in of the guide', async () => {
+  await expect.poll(() => resultOf('ping')).toMatch(/^critical: .*CAP_NET_RAW/s);
+  await follow(host, 'docs/install.md', 'ICMP checks');
+  await expect.poll(() => resultOf('ping')).toMatch(/^passing: /);
+});
+
+step('a script can use sudo only with the drop-in of the guide', async () => {
+  await expect.poll(() => resultOf('sudo')).toContain('no new privileges');
+  await follow(host, 'docs/install.md', 'Scripts with sudo');
+  await expect.poll(() => resultOf('sudo')).toContain('passing: uid=0(root)');
+  await host.run('rm -r /etc/systemd/system/rollcall.service.d');
+});
+
+step('systemctl reload applies a new file without a restart', async () => {
+  const pid = await agentPid(host);
+  await host.write(
+    '/etc/rollcall.d/added.yaml',
+    'checks: [{id: added, args: [echo, hello], interval: 1s}]\n',
+  );
+  await host.run('systemctl reload rollcall');
+  await expect.poll(() => resultOf('added')).toContain('passing: hello');
+  expect(await agentPid(host)).toBe(pid);
+});
+
+step('the watchdog leaves a working agent alone, and restarts one that hangs', async () => {
+  const property = (name: string) => host.run(`systemctl show --value --property=${name} rollcall`);
+  // The two minutes of the package would make this step slow.
+  await host.write('/etc/systemd/system/rollcall.service.d/watchdog.conf', '[Service]\nWatchdogSec=20\n');
+  await host.run('systemctl daemon-reload; systemctl restart rollcall');
+  const pid = await agentPid(host);
+  const startedUs = Number(await property('ActiveEnterTimestampMonotonic'));
+  const lastSignOfLifeUs = async () => Number(await property('WatchdogTimestampMonotonic'));
+  await expect.poll(lastSignOfLifeUs).toBeGreaterThan(startedUs + 20_000_000);
+  expect(await agentPid(host)).toBe(pid);
+
+  await host.run(`kill -STOP ${pid}`);
+  await expect.poll(() => property('NRestarts')).toBe('1');
+  await expect.poll(() => property('ActiveState')).toBe('active');
+  expect(await host.journal('--unit=rollcall')).toContain('Watchdog timeout');
+  expect(await host.run('rollcall members')).toMatch(/single .* alive/);
+});
+
+/** Resolves with a text such as `passing: hello`. */
+async function resultOf(id: string): Promise<string> {
+  const checks = await get<Record<string, { Status: string; Output: string }>>(host, '/v1/agent/checks');
+  return `${checks[id]?.Status}: ${checks[id]?.Output}`;
+}
