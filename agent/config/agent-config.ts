@@ -2,6 +2,7 @@
  * The checked, frozen configuration that an agent runs with. It is made from files, flags and defaults; no
  * other part of the agent reads configuration files.
  */
+import type { AddressChoice } from '../address/choose-address.ts';
 import type { ValuesOf } from './setting.ts';
 import type { SettingInfo, settings } from './settings/index.ts';
 
@@ -15,6 +16,8 @@ export interface AgentConfig extends ValuesOf<typeof settings> {
   readonly secrets: readonly string[];
   /** Files and folders to read again on reload, in order. */
   readonly configPaths: readonly string[];
+  /** How `advertise` was chosen. Null if `advertise_addr` or `bind_addr` names the address. */
+  readonly addressChoice: AddressChoice | null;
   /** Which fields are secret, and which need a restart. */
   readonly settingTable: readonly SettingInfo[];
 }

@@ -52,27 +52,22 @@ export interface PlanRequest {
   readonly configDir: string;
   /** They replace those of an earlier run. `server` must be given. */
   readonly flags: AgentFlags;
-  /** Used if the host has no address, or several, that the agent would choose. */
-  readonly fallbackAdvertise?: string | undefined;
+  /** HOST[:PORT] of the servers, whose route decides which address this host advertises. None for the first server. */
+  readonly servers?: readonly string[] | undefined;
   readonly certificateTtl?: string | undefined;
 }
 
 /** Writes nothing. Rejects with BAD_REQUEST if the agent would not start with the other files of the folder and these flags. */
 export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPlan> {
   const { own, others, paths } = await readFolder(request.configDir);
-  let flags = { ...(own && flagsIn(own)), ...request.flags };
+  const flags = { ...(own && flagsIn(own)), ...request.flags };
   if (flags.dataDir !== undefined) flags.dataDir = resolve(flags.dataDir);
   else if (valueAt(others, ['data_dir']) === undefined) flags.dataDir = defaultDataDir;
   requireAgreement(others, flags, own === undefined);
   const ownTtl = own && valueAt(own, ttlPath);
   const ttl = request.certificateTtl ?? (ownTtl && String(toPlain(ownTtl)));
   const extra = ttl === undefined ? undefined : ttlLayer(ttl);
-  let loaded = await loadConfig({ paths, flags, extra });
-  const lacksAddress = loaded.problems.some(({ message }) => message.includes('set advertise_addr'));
-  if (lacksAddress && request.fallbackAdvertise !== undefined) {
-    flags = { ...flags, advertise: request.fallbackAdvertise };
-    loaded = await loadConfig({ paths, flags, extra });
-  }
+  const loaded = await loadConfig({ paths, flags, extra, servers: request.servers });
   const { config, problems } = loaded;
   if (config === null) throw errorOf(problems);
   const dataDir = config.dataDir!;

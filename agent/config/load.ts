@@ -2,6 +2,7 @@
  * Loads a configuration from files and flags. Layers in order of precedence, lowest first: defaults, host
  * facts, `--dev`, files in the given order, flags. One pass reports the problems of all layers.
  */
+import { type HostNetwork, hostNetwork } from '../address/host-network.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { defaultLayer, devLayer } from './defaults.ts';
 import { type Definitions, readDefinitions } from './definitions/definitions.ts';
@@ -10,6 +11,7 @@ import { type Problem, Problems } from './problems.ts';
 import { resolveConfig } from './resolve.ts';
 import { applyRules, hostLayer } from './rules.ts';
 import { keysAt } from './schema.ts';
+import { deriveAdvertise } from './settings/advertise.ts';
 import { consulKeysOf, consulPart, reportConsulKeys } from './settings/consul-keys.ts';
 import { oldTlsKeys } from './settings/old-tls-keys.ts';
 import { resolveAddressTemplates } from './sources/address-templates.ts';
@@ -31,6 +33,8 @@ export interface LoadRequest {
   readonly flags: AgentFlags;
   /** Settings of a command that have no flag of the agent; they have the highest precedence. */
   readonly extra?: SourceObject | undefined;
+  /** HOST[:PORT] of the servers, for the choice of the advertised address. Default: `retry_join` and `start_join`. */
+  readonly servers?: readonly string[] | undefined;
   /** True to validate only a part of a configuration; the result then has no `config`. */
   readonly partial?: boolean;
 }
@@ -48,7 +52,11 @@ export interface LoadResult {
   readonly files: readonly string[];
 }
 
-export async function loadConfig(request: LoadRequest, host: HostFacts = thisHost()): Promise<LoadResult> {
+export async function loadConfig(
+  request: LoadRequest,
+  host: HostFacts = thisHost(),
+  network: HostNetwork = hostNetwork(),
+): Promise<LoadResult> {
   const problems = new Problems();
   const dev = request.flags.dev === true;
 
@@ -74,9 +82,14 @@ export async function loadConfig(request: LoadRequest, host: HostFacts = thisHos
     problems,
   );
   const definitions = readDefinitions(expanded, { complete }, problems);
-  const tree = applyRules(expanded, { host, dev, complete }, problems);
+  const { folder } = host;
+  // A part of a configuration may be meant for another host.
+  const advertised = complete
+    ? await deriveAdvertise(expanded, { network, folder, servers: request.servers }, problems)
+    : { tree: expanded, choice: null };
+  const tree = applyRules(advertised.tree, { dev, complete }, problems);
 
-  const options = { dev, folder: host.folder, configPaths: request.paths };
+  const options = { dev, folder, configPaths: request.paths, addressChoice: advertised.choice };
   return {
     config: problems.failed || !complete ? null : resolveConfig(tree, definitions, options),
     definitions,

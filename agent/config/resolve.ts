@@ -2,6 +2,7 @@
  * Converts the merged tree to `AgentConfig`: milliseconds, absolute paths, typed lists. The tree contains all
  * defaults and is valid, so a missing value or a wrong type is a bug.
  */
+import type { AddressChoice } from '../address/choose-address.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { deepFreeze } from './deep-freeze.ts';
 import type { Definitions } from './definitions/definitions.ts';
@@ -15,6 +16,8 @@ export interface ResolveOptions {
   /** Base folder for a relative `data_dir`. */
   readonly folder: string;
   readonly configPaths: readonly string[];
+  /** Default: null. */
+  readonly addressChoice?: AddressChoice | null;
 }
 
 export function resolveConfig(
@@ -28,6 +31,7 @@ export function resolveConfig(
     ...readAll(settings, context),
     secrets: [...new Set([...collectSecrets(tree), ...marked])].filter((secret) => secret !== ''),
     configPaths: options.configPaths,
+    addressChoice: options.addressChoice ?? null,
     settingTable,
   });
 }

@@ -1,13 +1,12 @@
 /**
- * Rules that involve several keys or the host, and settings derived from others. Works on the merged tree, so
+ * Rules that involve several keys, and settings derived from others. Works on the merged tree, so
  * each problem names the file that set the value.
  */
-import { isIP, isIPv6 } from 'node:net';
+import { isIPv6 } from 'node:net';
 import { isLoopback, isUnspecified } from '../../proto/text/address.ts';
 import { defaultPlace } from './defaults.ts';
 import type { Problems } from './problems.ts';
 import { checkAcl } from './settings/acl.ts';
-import { chooseAdvertise } from './settings/advertise.ts';
 import { checkEnrollment } from './settings/enrollment.ts';
 import { checkGossipTiming } from './settings/gossip-timing.ts';
 import { checkNotify } from './settings/notify.ts';
@@ -23,10 +22,10 @@ import {
   type SourceObject,
   scalar,
   valueAt,
+  withKey,
 } from './sources/source-tree.ts';
 
 export interface RuleContext {
-  readonly host: HostFacts;
   readonly dev: boolean;
   /** False if only some files are validated; missing settings may then be in other files. */
   readonly complete: boolean;
@@ -57,7 +56,7 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
     checkUnusedKeys(tree, problems);
   }
   checkNotify(tree, context, problems);
-  return deriveAdvertise(tree, context, problems);
+  return tree;
 }
 
 /** `bootstrap: true` is Consul's older form of `bootstrap_expect: 1`. */
@@ -182,25 +181,6 @@ function checkScripts(tree: SourceObject, problems: Problems): void {
 function openHost(tree: SourceObject): string | undefined {
   const hosts = String(read(tree, ['addresses', 'http']) ?? read(tree, ['client_addr'])).split(/\s+/);
   return hosts.find((host) => !isLoopback(host));
-}
-
-function deriveAdvertise(tree: SourceObject, context: RuleContext, problems: Problems): SourceObject {
-  if (valueAt(tree, ['advertise_addr'])) return tree;
-  const bindAt = placeOfValue(tree, ['bind_addr']);
-  const bind = String(read(tree, ['bind_addr']));
-  // An invalid address was reported before.
-  if (isIP(bind) === 0) return tree;
-  const chosen = chooseAdvertise(bind, context.host.addresses);
-  if (chosen.ok) {
-    const at = { file: 'follows from bind_addr', line: 0, column: 0 };
-    return withKey(tree, 'advertise_addr', scalar(chosen.host, at));
-  }
-  if (context.complete) problems.error(bindAt, ['bind_addr'], chosen.message);
-  return tree;
-}
-
-function withKey(tree: SourceObject, key: string, value: ReturnType<typeof scalar>): SourceObject {
-  return map(new Map([...tree.entries, [key, { keyAt: value.at, value }]]), tree.at);
 }
 
 function items(tree: SourceObject, key: string): readonly unknown[] {

@@ -2,6 +2,7 @@
  * The data directory of an agent.
  *
  *   meta.json    format, node id, cluster id, creation time
+ *   address.json the address that the agent has chosen to advertise
  *   journal/  local/                    on every agent
  *   raft/  events/  snapshots/          on servers
  *   enrollment/                         after `rollcall init` or `rollcall enroll`
@@ -55,9 +56,11 @@ type Subfolder = (typeof subfolders)[number];
 /** Emptied by `takeNewId`: votes and acknowledgements belong to the old node id. Events are the same on all servers. */
 const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
 /** Files that may exist in a directory that is not yet in use. It is also the home directory of the service's user, with `.ssh` and the like. */
-const ignoredNames = /^(meta\.json\.tmp|lost\+found|\..+)$/;
+const ignoredNames = /^(meta\.json\.tmp|address\.json(\.tmp)?|lost\+found|\..+)$/;
 /** It is written before the first start of the agent. */
 export const enrollmentFolder = 'enrollment';
+/** `rollcall init` writes it before the first start of the agent. */
+export const savedAddressFile = 'address.json';
 
 export class DataFolder {
   /** This process has called `takeNewId`, so no other agent can have the node id. */

@@ -15,7 +15,8 @@ import { consul } from './cluster.ts';
 import { requireNamespaces, spawnInNamespaces } from './namespaces.ts';
 import { onlyRollcall, scenarios } from './scenarios/index.ts';
 
-const script = fileURLToPath(new URL('run-scenario.js', import.meta.url));
+/** Tests that build a network of their own. */
+const ownScripts = ['addresses'];
 const timeoutMs = 15 * 60_000;
 
 const { values, positionals } = parseArgs({
@@ -24,6 +25,7 @@ const { values, positionals } = parseArgs({
 });
 const product = values.consul ? 'consul' : 'rollcall';
 const known = Object.keys(scenarios).filter((name) => !values.consul || !onlyRollcall.includes(name));
+if (!values.consul) known.push(...ownScripts);
 const names = positionals.length > 0 ? [...new Set(positionals)] : known;
 const unknown = names.find((name) => !known.includes(name));
 if (unknown !== undefined)
@@ -65,6 +67,9 @@ async function run(name: string, onStarted: () => void): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   writeFileSync(file, '');
+  const script = fileURLToPath(
+    new URL(`${ownScripts.includes(name) ? name : 'run-scenario'}.js`, import.meta.url),
+  );
   const child = spawnInNamespaces([script, name, product, folder]);
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => appendFileSync(file, data));
   child.stdout.once('data', onStarted);

@@ -35,7 +35,10 @@ export function withAgentFlags(command: Command): Command {
     .option('--node <name>', 'name of this node; must be unique in the cluster (default: host name)')
     .option('--datacenter <name>', 'datacenter of the agent')
     .option('--bind <address>', 'IP address to bind for gossip and server RPC')
-    .option('--advertise <address>', 'IP address that other agents connect to')
+    .option(
+      '--advertise <address>',
+      'IP address that other agents connect to (default: that of the route to the servers)',
+    )
     .option('--client <addresses>', 'IP addresses to bind for the HTTP API and DNS, separated by spaces')
     .option('--data-dir <folder>', 'directory for state that must survive a restart')
     .option('--server', 'run as a server')

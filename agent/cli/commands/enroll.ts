@@ -16,7 +16,13 @@ import { isDue, validityOf } from '../../enrollment/renewal.ts';
 import { durationMs } from '../common-options.ts';
 import { type Cluster, findCluster, requestEnrollment } from '../enrollment/ask-servers.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
-import { type HostOptions, startAdvice, tokenAdvice, withHostOptions } from '../enrollment/host-options.ts';
+import {
+  addressAdvice,
+  type HostOptions,
+  startAdvice,
+  tokenAdvice,
+  withHostOptions,
+} from '../enrollment/host-options.ts';
 import { isCertificateFor } from '../enrollment/own-certificate.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { selfSign } from '../tls/x509.ts';
@@ -56,7 +62,7 @@ export function command(io: Io): Command {
         .progress('Looking for a server', () => findCluster(token, waitMs))
         .catch(explainNoServer);
       const flags = { ...hostFlags, server: token.role === 'server', datacenter: cluster.datacenter };
-      const plan = await planEnrollment({ configDir, flags, fallbackAdvertise: cluster.localAddress });
+      const plan = await planEnrollment({ configDir, flags, servers: cluster.servers });
       const files = await HostFiles.open(configDir, plan.config.dataDir);
       const clusterId = await files.clusterId();
       await requireSameCluster(files, token);
@@ -67,6 +73,7 @@ export function command(io: Io): Command {
         files.hasChanged
           ? `${who}. Its configuration is ${configDir}/enrollment.yaml.\n`
           : `${who}. Nothing was changed.\n${note}`,
+        addressAdvice(plan.config),
         await startAdvice(files, files.hasChanged),
         await tokenAdvice(files, plan.config, token.role, io),
       ];

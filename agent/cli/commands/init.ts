@@ -9,12 +9,14 @@ import {
 } from '../../../proto/enrollment/join-token.ts';
 import { hostRandom } from '../../../proto/host-random.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { addressToSave, savedAddressPath } from '../../address/saved-address.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { type InitFile, initialServerUses, loadAuthority } from '../enrollment/authority.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import {
+  addressAdvice,
   type HostOptions,
   httpUrlOf,
   startAdvice,
@@ -142,6 +144,10 @@ async function writeFiles(
     const authority = await loadAuthority({ ...plan.config, enrollment });
     await files.write(paths.certificate, await authority.issue(host));
   }
+  // The join tokens have this address, so the agent must choose it too, even if a VPN comes up before its first start.
+  const address = plan.config.addressChoice && addressToSave(plan.config.addressChoice);
+  if (address !== null)
+    await files.readOrCreate(savedAddressPath(files.dataDir), () => JSON.stringify(address, null, 2));
   await files.writeConfiguration(text);
   return init;
 }
@@ -163,6 +169,10 @@ async function printResult(
   if (format === 'json') {
     return printJson(io, {
       Node: config.nodeName,
+      Address: config.advertise.host,
+      Interface: config.addressChoice?.interface ?? '',
+      AddressReason: config.addressChoice?.reason ?? 'it is configured',
+      AddressWarnings: config.addressChoice?.warnings ?? [],
       Changed: files.hasChanged,
       OperatorTokenFile: files.adminTokenPath('server'),
       ServerToken: isValid ? tokenFor('server') : '',
@@ -184,6 +194,7 @@ async function printResult(
     files.hasChanged
       ? `${config.nodeName} is the first server of the cluster. Its configuration is ${files.configDir}/enrollment.yaml.\n`
       : `${config.nodeName} is already set up as the first server. Nothing was changed.\n`,
+    addressAdvice(config),
     await startAdvice(files, files.hasChanged),
     ...(isValid
       ? [

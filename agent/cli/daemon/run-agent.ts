@@ -5,10 +5,13 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { Logger } from '../../../proto/logger.ts';
 import type { NodeIdHolder } from '../../../proto/rpc.ts';
 import type { DataFolder } from '../../../proto/store/data-dir.ts';
+import { startTask } from '../../../proto/tasks.ts';
+import type { AddressChoice } from '../../address/choose-address.ts';
 import { type Agent, startAgent } from '../../agent.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { LoadedConfig } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
+import { applyReloadable } from '../../config/reload/config-diff.ts';
 import { signatureOf } from '../../config/sources/files.ts';
 import type { OwnCertificate } from '../../enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../../logger.ts';
@@ -16,12 +19,15 @@ import type { AgentHost } from '../../start/context.ts';
 import { isUserError, oneLine } from '../../startup-errors.ts';
 import { openOwnCertificate } from '../enrollment/own-certificate.ts';
 import { Exit, exitFailed } from '../terminal.ts';
+import { followAddress, withAddress } from './own-address.ts';
 import { openCheckHost, openHost } from './real-host.ts';
 import { type ServiceManager, serviceManager } from './service-manager.ts';
 import { TlsReloader } from './tls-reloader.ts';
 
 /** The process exits if stopping the agent takes longer. Everything on disk is valid at any time. */
 const stopTimeoutMs = 5_000;
+/** The same for a restart with a new address. Nobody waits for it, and no member answers the old address, so each step takes its full time. */
+const restartTimeoutMs = 30_000;
 
 /** Resolves after a normal stop. Throws an `Exit` with a one-line message if the agent cannot start or has to stop. */
 export async function runAgent(config: AgentConfig, reload: () => Promise<LoadedConfig>): Promise<void> {
@@ -35,13 +41,14 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
     await tls.use(config);
     const opened = await openHost(config, logger, tls);
     folder = opened.folder;
-    const run: Run = { ...opened, config, reload, logger, tls, certificate, manager, uncaught };
-    let failure = await runOnce(run);
-    while (isExpected(failure, 'NODE_ID_IN_USE')) {
-      await takeNewNodeId(folder, config, failure, logger);
-      failure = await runOnce({ ...run, host: { ...run.host, checkHost: openCheckHost(folder, logger) } });
+    let run: Run = { ...opened, config, reload, logger, tls, certificate, manager, uncaught };
+    let end = await runOnce(run);
+    while (end !== null) {
+      if (isExpected(end, 'NODE_ID_IN_USE')) await takeNewNodeId(folder, config, end, logger);
+      else if (end instanceof Error) throw new Exit(exitFailed, oneLine(end));
+      else run = { ...run, config: end };
+      end = await runOnce({ ...run, host: { ...run.host, checkHost: openCheckHost(folder, logger) } });
     }
-    if (failure !== null) throw new Exit(exitFailed, oneLine(failure));
   } catch (error) {
     throw isUserError(error) ? new Exit(exitFailed, oneLine(error)) : error;
   } finally {
@@ -83,7 +90,10 @@ interface Run {
   readonly uncaught: UncaughtErrors;
 }
 
-/** Returns the error that stopped the agent, or null after a signal or `rollcall leave`. */
+/**
+ * Returns the error that stopped the agent, or null after a signal or `rollcall leave`. If the address of the host has changed, it
+ * returns the configuration with which the agent must start again: gossip, Raft and the catalog learn a new address only from a start.
+ */
 async function runOnce({
   host,
   folder,
@@ -94,7 +104,9 @@ async function runOnce({
   certificate,
   manager,
   uncaught,
-}: Run): Promise<Error | null> {
+}: Run): Promise<Error | AgentConfig | null> {
+  let current = config;
+  let newAddress: AddressChoice | null = null;
   let end: (failure: Error | null) => void = () => {};
   const ended = new Promise<Error | null>((resolve) => {
     end = resolve;
@@ -110,26 +122,46 @@ async function runOnce({
       keys: config.encrypt === null ? [] : [config.encrypt],
       certificate,
       readConfig: async () => {
-        const next = configOrThrow(await reload(), logger);
-        await tls.use(next);
+        const loaded = configOrThrow(await reload(), logger);
+        await tls.use(loaded);
+        // A chosen address follows the network by itself, so a reload must not ask for a restart because of it.
+        const choice = loaded.addressChoice && config.addressChoice;
+        const next = choice === null ? loaded : withAddress(loaded, choice);
+        current = { ...applyReloadable(current, next), addressChoice: config.addressChoice };
         return next;
       },
       configSignature: () => signatureOf(config.configPaths),
       onEnd: (failure) => end(failure),
     });
     logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
-    const removeSignalHandlers = handleSignals(agent, logger, manager, () => end(null));
+    const removeSignalHandlers = handleSignals(agent, logger, manager, () => {
+      newAddress = null;
+      end(null);
+    });
+    const stopFollowing = startTask(async (signal) => {
+      newAddress = await followAddress(() => current, host, logger, signal);
+      if (newAddress === null) return;
+      logger.warn(
+        `the network has changed: the agent restarts to advertise ${newAddress.address} instead of ${config.advertise.host}`,
+      );
+      end(null);
+    });
     manager.ready();
     uncaught.end = end;
     const failure = await ended;
     uncaught.end = null;
-    // With a new node id the agent starts again in this process.
-    if (!isExpected(failure, 'NODE_ID_IN_USE')) manager.stopping();
-    const timer = setTimeout(() => process.exit(failure === null ? 0 : exitFailed), stopTimeoutMs);
-    await agent.stop(failure);
+    // With a new node id or a new address the agent starts again in this process.
+    const startsAgain = newAddress !== null || isExpected(failure, 'NODE_ID_IN_USE');
+    if (!startsAgain) manager.stopping();
+    const exitCode = failure === null && !startsAgain ? 0 : exitFailed;
+    const timer = setTimeout(
+      () => process.exit(exitCode),
+      newAddress === null ? stopTimeoutMs : restartTimeoutMs,
+    );
+    await Promise.all([stopFollowing(), agent.stop(failure)]);
     clearTimeout(timer);
     removeSignalHandlers();
-    return failure;
+    return failure ?? (newAddress && withAddress(current, newAddress));
   } catch (error) {
     if (isExpected(error, 'NODE_ID_IN_USE')) return error;
     throw error;

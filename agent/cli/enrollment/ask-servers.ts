@@ -27,8 +27,6 @@ export interface Cluster {
   /** PEM. It has the fingerprint of the token. */
   readonly ca: string;
   readonly datacenter: string;
-  /** The address with which this host has reached a server. */
-  readonly localAddress: string | undefined;
   /** The one that has answered is the first. */
   readonly servers: readonly string[];
 }
@@ -52,10 +50,7 @@ export function findCluster({ servers, caFingerprint }: JoinToken, waitMs: numbe
     // Before the certificate is verified, because a wrong clock makes it seem invalid.
     requireSameTime(server, greeting.nowMs);
     const cluster = { ca, datacenter: greeting.datacenter, servers: [...new Set([server, ...servers])] };
-    return withServer(server, verifying(cluster), async (_, __, localAddress) => ({
-      ...cluster,
-      localAddress,
-    }));
+    return withServer(server, verifying(cluster), async () => cluster);
   });
 }
 
@@ -140,7 +135,7 @@ function reasonOf(error: unknown): string {
 async function withServer<T>(
   server: string,
   options: tls.ConnectionOptions,
-  work: (stream: ByteStream, greeting: Greeting, localAddress: string | undefined) => Promise<T>,
+  work: (stream: ByteStream, greeting: Greeting) => Promise<T>,
 ): Promise<T> {
   const socket = await dialTcp(parseAddress(server, 8300), AbortSignal.timeout(connectTimeoutMs));
   socket.on('error', () => {});
@@ -155,7 +150,7 @@ async function withServer<T>(
     if (!isGreeting(greeting)) throw new ExpectedError('PROTOCOL');
     clearTimeout(timer);
     timer = setTimeout(giveUp, answerTimeoutMs);
-    return await work(stream, greeting, secured.localAddress);
+    return await work(stream, greeting);
   } finally {
     clearTimeout(timer);
     secured.on('error', () => {}).destroy();

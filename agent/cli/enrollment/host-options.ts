@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { Command } from 'commander';
 import type { Role } from '../../../proto/enrollment/join-token.ts';
 import { formatAddress, isUnspecified } from '../../../proto/text/address.ts';
+import { describeChoice } from '../../address/choose-address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
@@ -48,6 +49,18 @@ export function httpUrlOf({ clientHosts, ports }: AgentConfig): string | null {
     ? '127.0.0.1'
     : clientHosts[0]!;
   return ports.http > 0 ? `http://${formatAddress({ host, port: ports.http })}` : null;
+}
+
+/** Which address the other hosts will use, why, and how to choose another one. */
+export function addressAdvice({ addressChoice, advertise }: AgentConfig): string {
+  const lines =
+    addressChoice === null
+      ? [`This host advertises ${advertise.host}, as configured.`]
+      : [
+          `This host advertises ${describeChoice(addressChoice)}.`,
+          ...addressChoice.warnings.map((warning) => `Warning: ${warning}.`),
+        ];
+  return `${lines.join('\n')}\nThe other hosts must reach it there. To choose another address, repeat this command with --advertise ADDRESS.\n`;
 }
 
 /** How to start the agent. `needsRestart`: one that runs already has other keys or settings. */

@@ -1,36 +1,79 @@
-/**
- * Chooses the address that other members use. A specific bind address is used as it is. For an unspecified
- * one it is the host's only private IPv4 address, or its only public IPv6 address for `::`, as in Consul. If
- * there is none or more than one, the operator must set `advertise_addr`.
- */
-import { isIPv6 } from 'node:net';
-import { isLoopback, isPrivateIPv4, isUnspecified } from '../../../proto/text/address.ts';
-import type { HostAddress } from '../sources/host-addresses.ts';
+/** Fills in `advertise_addr` where the configuration has none. A specific `bind_addr` is advertised as it is. */
+import { isIP, isIPv6 } from 'node:net';
+import { resolve } from 'node:path';
+import { isUnspecified } from '../../../proto/text/address.ts';
+import {
+  type AddressChoice,
+  chooseAddress,
+  type Family,
+  howToChooseAnother,
+  serverHostsOf,
+} from '../../address/choose-address.ts';
+import type { HostNetwork } from '../../address/host-network.ts';
+import { readSavedAddress } from '../../address/saved-address.ts';
+import { defaultPlace } from '../defaults.ts';
+import type { Problems } from '../problems.ts';
+import {
+  placeOfValue,
+  type SourceObject,
+  scalar,
+  toPlain,
+  valueAt,
+  withKey,
+} from '../sources/source-tree.ts';
 
-export type Advertised =
-  | { readonly ok: true; readonly host: string }
-  | { readonly ok: false; readonly message: string };
-
-export function chooseAdvertise(bindHost: string, addresses: readonly HostAddress[]): Advertised {
-  if (!isUnspecified(bindHost)) return { ok: true, host: bindHost };
-  const six = isIPv6(bindHost);
-  const candidates = addresses.filter(({ address, loopback }) => {
-    if (loopback || isLoopback(address)) return false;
-    return six ? isGlobalIPv6(address) : isPrivateIPv4(address);
-  });
-  const kind = six ? 'public IPv6' : 'private IPv4';
-  const advice = 'set advertise_addr (--advertise) or bind_addr (--bind)';
-  if (candidates.length === 0) {
-    return { ok: false, message: `this host has no ${kind} address that other members can use: ${advice}` };
-  }
-  if (candidates.length > 1) {
-    const found = candidates.map((candidate) => `${candidate.address} (${candidate.interface})`).join(', ');
-    return { ok: false, message: `this host has several ${kind} addresses, ${found}: ${advice}` };
-  }
-  return { ok: true, host: candidates[0]!.address };
+export interface AdvertiseContext {
+  readonly network: HostNetwork;
+  /** Base folder for a relative `data_dir`. */
+  readonly folder: string;
+  /** HOST[:PORT] of the servers. Default: `retry_join` and `start_join`. */
+  readonly servers?: readonly string[] | undefined;
 }
 
-/** Neither link-local nor unique local (fc00::/7). */
-function isGlobalIPv6(address: string): boolean {
-  return isIPv6(address) && !/^f[cde]/i.test(address);
+export interface Advertised {
+  readonly tree: SourceObject;
+  /** Null if the configuration names the address, or if there is none. */
+  readonly choice: AddressChoice | null;
+}
+
+/** Also changes the default of `bind_addr` to `::` if the advertised address is IPv6. Reports an error if the host has no address. */
+export async function deriveAdvertise(
+  tree: SourceObject,
+  { network, folder, servers }: AdvertiseContext,
+  problems: Problems,
+): Promise<Advertised> {
+  const read = (key: string) => {
+    const found = valueAt(tree, [key]);
+    return found && toPlain(found);
+  };
+  const derived = (from: SourceObject, key: string, value: string, file: string) =>
+    withKey(from, key, scalar(value, { file, line: 0, column: 0 }));
+  const bind = String(read('bind_addr'));
+  const isBindDefault = placeOfValue(tree, ['bind_addr']).file === defaultPlace.file;
+  const listeningFor = (address: string) =>
+    isBindDefault && isIPv6(address) ? derived(tree, 'bind_addr', '::', 'follows from advertise_addr') : tree;
+
+  const given = read('advertise_addr');
+  if (given !== undefined) return { tree: listeningFor(String(given)), choice: null };
+  // An invalid address was reported before.
+  if (isIP(bind) === 0) return { tree, choice: null };
+  if (!isUnspecified(bind))
+    return { tree: derived(tree, 'advertise_addr', bind, 'follows from bind_addr'), choice: null };
+
+  const joins = [read('retry_join') ?? [], read('start_join') ?? []].flat().map(String);
+  const dataDir = read('data_dir');
+  // A socket on `::` also accepts IPv4.
+  const families: Family[] = isBindDefault ? [4, 6] : isIPv6(bind) ? [6, 4] : [4];
+  const saved = typeof dataDir === 'string' ? await readSavedAddress(resolve(folder, dataDir)) : null;
+  const choice = await chooseAddress({ servers: serverHostsOf(servers ?? joins), families, saved }, network);
+  const at = { file: 'network', line: 0, column: 0 };
+  if (choice === null) {
+    const kind = families.includes(6) ? 'address' : 'IPv4 address';
+    const message = `this host has no ${kind} that other hosts could reach (loopback, link-local and container bridge addresses do not count): connect it to the network, or ${howToChooseAnother}`;
+    problems.error(at, [], message);
+    return { tree, choice };
+  }
+  for (const warning of choice.warnings) problems.warning(at, [], warning);
+  const from = `chosen by the agent (${choice.interface})`;
+  return { tree: derived(listeningFor(choice.address), 'advertise_addr', choice.address, from), choice };
 }

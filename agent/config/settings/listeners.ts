@@ -90,7 +90,8 @@ export const listenerSettings = {
   /** Address for gossip; servers also listen for RPC on this host. */
   bind: setting({
     key: 'bind_addr',
-    description: 'IP address on which gossip and server RPC listen.',
+    description:
+      'IP address on which gossip and server RPC listen. If it is not set and the advertised address is IPv6, they listen on `::`.',
     schema: address,
     // All addresses of the host. `advertise.ts` chooses the one that other members use.
     default: '0.0.0.0',
@@ -101,13 +102,14 @@ export const listenerSettings = {
   /** Address that other members use to reach this agent; never an unspecified address. */
   advertise: setting({
     key: 'advertise_addr',
-    description: 'IP address that other members use to reach this agent; default: bind_addr.',
+    description:
+      'IP address that other members use to reach this agent; default: a specific bind_addr, or else the source address of the route to the servers (see networks.md).',
     schema: text((value) => {
       if (isIP(value) === 0) return `must be an IP address, not "${value}"`;
       return isUnspecified(value) ? `must be an address that others can reach, not "${value}"` : '';
     }),
     convert: (host, context): Endpoint => {
-      assert(host !== undefined, 'the rules have derived advertise_addr');
+      assert(host !== undefined, 'advertise_addr has been derived');
       return { host, port: ports.serf.read(context) };
     },
     reload: 'restart',

@@ -169,3 +169,8 @@ export function formatPath(path: Path): string {
 export function formatPlace(place: Place): string {
   return place.line === 0 ? place.file : `${place.file}:${place.line}:${place.column}`;
 }
+
+/** A copy of the tree in which a top-level key has this value. */
+export function withKey(tree: SourceObject, key: string, value: SourceNode): SourceObject {
+  return map(new Map([...tree.entries, [key, { keyAt: value.at, value }]]), tree.at);
+}

@@ -8,6 +8,7 @@ import { type LoadRequest, loadConfig } from '../../../agent/config/load.ts';
 import { formatProblem } from '../../../agent/config/problems.ts';
 import type { AgentFlags } from '../../../agent/config/sources/flags.ts';
 import type { HostFacts } from '../../../agent/config/sources/host-addresses.ts';
+import { fakeNetwork } from '../address/fake-network.ts';
 
 const host: HostFacts = {
   defaultInterface: 'eth0',
@@ -30,7 +31,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 async function load(files: Record<string, string>, flags: AgentFlags = {}, more: Partial<LoadRequest> = {}) {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const paths = Object.keys(files).map((name) => join(folder, name));
-  const result = await loadConfig({ paths, flags, ...more }, host);
+  const result = await loadConfig({ paths, flags, ...more }, host, fakeNetwork({ eth0: '10.0.0.5/24' }));
   const problems = result.problems.map((problem) => formatProblem(problem).replaceAll(`${folder}/`, ''));
   return { config: result.config, problems };
 }
@@ -378,4 +379,20 @@ test('tokens of receivers and of the heartbeat are secrets of the configuration,
   };
   const { config } = await load({ 'a.json': JSON.stringify({ notify }) }, { dev: true });
   expect(config!.secrets).toEqual(['opensesame', `/${token}`, token]);
+});
+
+test('the advertised address follows from bind_addr or the network, and an IPv6 address changes the default of bind_addr', async () => {
+  const network = fakeNetwork({ eth0: '10.0.0.5/24 fd00::5/64' });
+  const addressesOf = async (flags: AgentFlags) => {
+    const { config } = await loadConfig({ paths: [], flags: { dataDir: folder, ...flags } }, host, network);
+    return [config?.advertise.host, config?.bind.host];
+  };
+  expect(await addressesOf({ bind: '192.0.2.1' })).toEqual(['192.0.2.1', '192.0.2.1']);
+  expect(await addressesOf({ advertise: 'fd00::9' })).toEqual(['fd00::9', '::']);
+  expect(await addressesOf({ join: ['[fd00::1]:8301'] })).toEqual(['fd00::5', '::']);
+  expect(await addressesOf({ join: ['[fd00::1]:8301'], bind: '0.0.0.0' })).toEqual(['10.0.0.5', '0.0.0.0']);
+  writeFileSync(join(folder, 'address.json'), '{"address": "fd00::5", "interface": "eth0", "servers": []}');
+  expect(await addressesOf({})).toEqual(['fd00::5', '::']);
+  writeFileSync(join(folder, 'address.json'), '{"address": ');
+  expect(await addressesOf({})).toEqual(['10.0.0.5', '0.0.0.0']);
 });

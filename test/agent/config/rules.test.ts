@@ -4,12 +4,7 @@ import { formatProblem, Problems } from '../../../agent/config/problems.ts';
 import { applyRules, hostLayer } from '../../../agent/config/rules.ts';
 import type { HostFacts } from '../../../agent/config/sources/host-addresses.ts';
 import { mergeLayers } from '../../../agent/config/sources/merge.ts';
-import {
-  fromPlain,
-  placeOfValue,
-  type SourceObject,
-  toPlain,
-} from '../../../agent/config/sources/source-tree.ts';
+import { fromPlain, type SourceObject, toPlain } from '../../../agent/config/sources/source-tree.ts';
 
 const host: HostFacts = {
   defaultInterface: 'eth0',
@@ -19,12 +14,12 @@ const host: HostFacts = {
   env: {},
 };
 
-function apply(value: object, more: { dev?: boolean; complete?: boolean; host?: HostFacts } = {}) {
+function apply(value: object, more: { dev?: boolean; complete?: boolean } = {}) {
   const { dev = false, complete = true } = more;
   const problems = new Problems();
   const file = fromPlain(value, { file: 'f', line: 0, column: 0 }) as SourceObject;
   const layers = [defaultLayer(), hostLayer(host), ...(dev ? [devLayer()] : []), file];
-  const tree = applyRules(mergeLayers(layers), { host: more.host ?? host, dev, complete }, problems);
+  const tree = applyRules(mergeLayers(layers), { dev, complete }, problems);
   return {
     tree,
     plain: toPlain(tree) as Record<string, unknown>,
@@ -36,20 +31,6 @@ test('the default node name is the host name without invalid characters', () => 
   expect(apply({ data_dir: 'x' }).plain.node_name).toBe('box.example.org');
   expect(toPlain(hostLayer({ ...host, hostname: 'Jörg’s box' }))).toEqual({ node_name: 'J-rg-s-box' });
   expect(toPlain(hostLayer({ ...host, hostname: '' }))).toEqual({});
-});
-
-test('advertise_addr is derived from bind_addr, with a warning', () => {
-  const { tree, plain } = apply({ data_dir: 'x' });
-  expect(plain.advertise_addr).toBe('10.0.0.5');
-  expect(placeOfValue(tree, ['advertise_addr']).file).toBe('follows from bind_addr');
-  expect(apply({ data_dir: 'x', advertise_addr: '192.0.2.1' }).plain.advertise_addr).toBe('192.0.2.1');
-  expect(apply({ data_dir: 'x' }, { host: { ...host, addresses: [] } }).problems).toEqual([
-    expect.stringMatching(/^default: error: bind_addr: this host has no private IPv4 address/),
-  ]);
-});
-
-test('an invalid bind_addr is reported once', () => {
-  expect(apply({ data_dir: 'x', bind_addr: '[::1]' }).problems).toEqual([]);
 });
 
 test('bootstrap means bootstrap_expect: 1', () => {

@@ -1,0 +1,99 @@
+/** Notices while the agent runs that it should advertise another address, for example after DHCP has assigned a new one. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../../proto/host.ts';
+import type { Logger } from '../../proto/logger.ts';
+import { every, retryUntilDone } from '../../proto/tasks.ts';
+import { isLoopback } from '../../proto/text/address.ts';
+import { type AddressChoice, chooseAddress, type SavedAddress } from './choose-address.ts';
+import type { HostNetwork } from './host-network.ts';
+import { addressToSave } from './saved-address.ts';
+
+export interface WatchPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly network: HostNetwork;
+  readonly signal: AbortSignal;
+}
+
+export interface ChoicePorts extends WatchPorts {
+  /** The hosts of `retry_join` and `start_join`, which a reload may change. */
+  servers(): readonly string[];
+  /** Must not reject. */
+  save(address: SavedAddress): Promise<void>;
+}
+
+const intervalMs = 3_000;
+/** Routes can change while the addresses stay. They are examined less often, because that may need DNS queries. */
+const routesIntervalMs = 60_000;
+/** For this long after the start, a missing route or a name that cannot be resolved probably means that the network is still coming up. */
+const bootMs = 120_000;
+
+/** A VPN that restarts, or a cable that is moved, should not make the agent change to another interface and back. */
+const substituteAfterMs = 60_000;
+
+/**
+ * Repeats the choice, keeps the saved address up to date, and logs new warnings. Resolves with the new choice when two in a row have
+ * the same other address, so that an interface that is just being configured causes no change. Resolves with null after the signal.
+ */
+export async function watchChosenAddress(
+  first: AddressChoice,
+  { clock, logger, network, signal, servers, save }: ChoicePorts,
+): Promise<AddressChoice | null> {
+  let { saved } = first.request;
+  const remember = async (choice: AddressChoice) => {
+    const next = addressToSave(choice);
+    if (next !== null && !isDeepStrictEqual(next, saved)) await save(next);
+    saved = next;
+  };
+  await remember(first);
+
+  let last = first;
+  let lastAddresses: unknown;
+  const startMs = clock.nowMs();
+  let lastMs = startMs;
+  /** When the choice last changed. */
+  let sinceMs = startMs;
+  await retryUntilDone({ clock, signal, intervalMs }, async () => {
+    const addresses = await network.addresses();
+    const isBooting = last.isProvisional && clock.nowMs() - startMs < bootMs;
+    const isSettled = last.address === first.address && !isBooting;
+    if (isSettled && isDeepStrictEqual(addresses, lastAddresses) && clock.nowMs() - lastMs < routesIntervalMs)
+      return false;
+    lastAddresses = addresses;
+    lastMs = clock.nowMs();
+    const choice = await chooseAddress({ ...first.request, servers: servers(), saved }, network);
+    // While the network is down, any interface that remains would be the guess. The agent waits for the network instead.
+    if (choice === null || (choice.isGuess && !first.isGuess)) {
+      last = first;
+      return false;
+    }
+    for (const warning of choice.warnings) if (!last.warnings.includes(warning)) logger.warn(warning);
+    const isRepeated = choice.address === last.address;
+    if (!isRepeated) sinceMs = lastMs;
+    last = choice;
+    const waitMs = choice.isSubstitute && !first.isSubstitute ? substituteAfterMs : 0;
+    if (choice.address !== first.address) return isRepeated && lastMs - sinceMs >= waitMs;
+    await remember(choice);
+    return false;
+  });
+  return signal.aborted ? null : last;
+}
+
+/** For an address that the configuration names: logs what to do when the host loses it. Resolves after the signal. */
+export async function watchConfiguredAddress(
+  address: string,
+  { clock, logger, network, signal }: WatchPorts,
+): Promise<void> {
+  if (isLoopback(address)) return;
+  // An address that the host has never had may be forwarded to it, as the public address of a cloud host is.
+  let hadIt = false;
+  await every({ clock, signal, intervalMs, firstMs: 0 }, async () => {
+    const hasIt = (await network.addresses()).some((each) => each.address === address);
+    if (hadIt && !hasIt) {
+      logger.warn(
+        `this host no longer has the address ${address}, or its link is down. If the address has changed, correct advertise_addr and bind_addr, or remove them so that the agent chooses the address itself, and restart the agent`,
+      );
+    }
+    hadIt = hasIt;
+  });
+}
