@@ -7,7 +7,7 @@ import { expect } from 'vitest';
 import { type Ports, program } from '../e2e/agents.ts';
 import { blocksOf, read, sectionOf } from './documents.ts';
 
-/** Such commands change the machine. The scripts in test/package run them. */
+/** Such commands change the machine. `npm run test:hosts` runs those with sudo. */
 const installs = /\b(sudo|npm|docker) /;
 const patience = { timeout: 90_000, interval: 200 };
 

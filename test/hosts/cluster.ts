@@ -53,7 +53,7 @@ export async function aliveMembers(host: Host): Promise<Record<string, string>> 
 
 /** Resolves with the name of the leader, or undefined. */
 export async function leaderName(server: Host): Promise<string | undefined> {
-  return (await raftServers(server)).find(({ Leader }) => Leader)?.Name;
+  return (await raftServers(server)).find(({ Status }) => Status === 'leader')?.Name;
 }
 
 /** Resolves with the whole event log, which must have at most 1,000 events. */
@@ -76,7 +76,7 @@ export async function waitUntilHealthy(servers: readonly Host[], clients: readon
   const hosts = [...servers, ...clients];
   const namesOf = (some: readonly Host[]) => some.map(({ name }) => name).sort();
   const voters = async () =>
-    (await raftServers(servers[0]!)).flatMap(({ Name, Voter, Healthy }) => (Voter && Healthy ? [Name] : []));
+    (await raftServers(servers[0]!)).flatMap(({ Name, Status, Healthy }) => (Status !== 'non-voter' && Healthy ? [Name] : []));
   await expect
     .poll(async () => (await voters()).sort(), { message: 'healthy voters' })
     .toEqual(namesOf(servers));
@@ -105,7 +105,7 @@ export function agentPid(host: Host): Promise<string> {
 }
 
 async function raftServers(server: Host) {
-  type Server = { Name: string; Voter: boolean; Healthy: boolean; Leader: boolean };
+  type Server = { Name: string; Status: 'leader' | 'voter' | 'non-voter'; Healthy: boolean };
   const { Servers } = await get<{ Servers: Record<string, Server> }>(server, '/v1/operator/autopilot/state');
   return Object.values(Servers);
 }

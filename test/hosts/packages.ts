@@ -3,7 +3,7 @@ import { copyFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { programVersion } from '../../proto/version.ts';
 import { root } from '../docs/documents.ts';
-import { follow } from './documents.ts';
+import { documentedBlock } from './documents.ts';
 import type { Host } from './host.ts';
 
 export const packageFolder = `${root}dist/package`;
@@ -26,5 +26,7 @@ export function packagePath(format: Format, folder = packageFolder, version = pr
 export async function install(host: Host, format: Format = 'deb'): Promise<void> {
   const path = packagePath(format);
   await copyFile(path, `${host.disk}/home/admin/${basename(path)}`);
-  await follow(host, 'docs/install.md', formats[format].heading);
+  const commands = documentedBlock('docs/install.md', formats[format].heading, 'sh').trim();
+  // The RPM database of a Debian system is empty, so rpm does not know that the libraries are installed.
+  await host.run(format === 'rpm' ? `${commands} --nodeps` : commands, { user: 'admin' });
 }

@@ -1,4 +1,4 @@
-/** `test/package/run` checks the same with a real systemd. */
+/** `test/hosts/scenarios/service.hosts.ts` checks the same with a real systemd. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
