@@ -26,6 +26,7 @@ const longRounds = [
   'enrollment',
   'raft/kill-loop',
   'notifications',
+  'packages/clean-builds',
   'problems',
   'raft/operator',
   'raft/raft-cases',
@@ -73,6 +74,7 @@ const longSuites = [
 const firstRunOnly = [
   'e2e/demo',
   'e2e/documents',
+  'e2e/packages/clean-builds',
   'e2e/raft/operator',
   'e2e/raft/raft-cases',
   'e2e/web-page',

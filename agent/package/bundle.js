@@ -1,6 +1,7 @@
 /**
- * The step of `npm run build` and `npm pack` after the compiler: writes the three programs to `dist` as bundles. Node.js takes about a millisecond
- * to load an ES module, and an agent has hundreds. Packages stay in node_modules, and modules behind `import()` still load on first use.
+ * The step of `npm run build` and `npm pack` after the compiler: writes the three programs to `dist` as bundles.
+ * Node.js takes about a millisecond to load an ES module, and an agent has hundreds.
+ * Packages stay in node_modules, and modules behind `import()` still load on first use.
  *
  * Bundled code runs in another folder below `dist/agent` than its source. Paths from `import.meta.url` must therefore begin with `../`.
  */

@@ -51,8 +51,8 @@ fi
 %postun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
 
-# This runs last in an upgrade, when the files of the old version are gone. A service that does not run is not started.
 %posttrans
+# This runs last in an upgrade, when the files of the old version are gone. A service that does not run is not started.
 if [ -d /run/systemd/system ]; then
   systemctl try-restart rollcall.service || echo 'rollcall did not start again: see journalctl -u rollcall' >&2
 fi

@@ -1,0 +1,99 @@
+/** What the tests of the packages share: running commands, and trying an installed rollcall. */
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdtemp, readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { execa } from 'execa';
+import { expect } from 'vitest';
+import { freePorts, until } from '../agents.ts';
+
+export const repository = fileURLToPath(new URL('../../..', import.meta.url));
+
+export const manifest: { version: string; man: string[]; dependencies: Record<string, string> } = JSON.parse(
+  readFileSync(join(repository, 'package.json'), 'utf8'),
+);
+
+/** Runs a line of bash in `folder` and returns its standard output. Rejects with all output if the line fails. */
+export async function shell(folder: string, line: string, env: Record<string, string> = {}): Promise<string> {
+  const { stdout } = await execa('bash', ['-eo', 'pipefail', '-c', line], { cwd: folder, env });
+  return stdout;
+}
+
+export interface Installation {
+  /** The path of the command `rollcall`. */
+  readonly command: string;
+  /** The folder that has the installed `package.json`. */
+  readonly root: string;
+  /** The Node.js that the command uses. */
+  readonly node: string;
+}
+
+/** The installation that `npm install --global --prefix PREFIX` makes. */
+export function npmInstallation(prefix: string): Installation {
+  return {
+    command: join(prefix, 'bin/rollcall'),
+    root: join(prefix, 'lib/node_modules/rollcall'),
+    node: process.execPath,
+  };
+}
+
+/** Fails unless every man page that `package.json` lists is in `root`. */
+export function expectManPages(root: string): void {
+  expect(manifest.man.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+}
+
+/** Imports the parts of the program that are loaded on first use, so that a library missing from the package shows. */
+const importAllChunks = `
+  import { readdirSync } from 'node:fs';
+  for (const file of readdirSync('dist/agent/chunks')) await import('./dist/agent/chunks/' + file);`;
+
+/** Prints the node of the first event. */
+const readFirstEvent = `
+  import { connect } from 'rollcall/client';
+  const client = connect(process.env.AGENT_URL, { headers: { 'X-Consul-Token': process.env.AGENT_TOKEN } });
+  for await (const record of client.events({ after: 0 })) {
+    console.log(record.Node);
+    break;
+  }`;
+
+/**
+ * Sets up a cluster of one server with the installed program, and uses its command line, its web page and `rollcall/client`.
+ * The files of the server go into a new folder below `parent`. Returns the names of the files that `init` wrote as configuration.
+ */
+export async function expectWorkingServer(
+  { command, root, node }: Installation,
+  parent: string,
+): Promise<string[]> {
+  const folder = await mkdtemp(join(parent, 'server-'));
+  const ports = await freePorts();
+  const url = `http://127.0.0.1:${ports.http}`;
+  // `init` leaves a link to the tokens below XDG_CONFIG_HOME, through which later commands find them.
+  const inFolder = execa({ cwd: folder, env: { XDG_CONFIG_HOME: folder } });
+  await inFolder`${command} init --config etc --data-dir data --node packaged --bind 127.0.0.1
+    --http-port ${ports.http} --dns-port ${ports.dns} --serf-port ${ports.serf} --server-port ${ports.server}`;
+
+  const agent = inFolder({ reject: false, all: true })`${command} agent --config etc`;
+  try {
+    const token = (await readFile(join(folder, 'etc/operator.token'), 'utf8')).trim();
+    await until('the server accepts its token', async () => {
+      if (agent.exitCode !== null) throw new Error(`the agent has exited:\n${(await agent).all}`);
+      const headers = { 'X-Consul-Token': token };
+      const response = await fetch(`${url}/v1/acl/token/self`, { headers }).catch(() => undefined);
+      return response?.ok;
+    });
+    expect((await inFolder`${command} members --http-addr ${url}`).stdout).toMatch(/packaged.*alive/);
+
+    const runModule = execa({ cwd: root, env: { AGENT_URL: url, AGENT_TOKEN: token }, timeout: 120_000 });
+    expect((await runModule`${node} --input-type=module --eval ${readFirstEvent}`).stdout).toBe('packaged');
+    await runModule`${node} --input-type=module --eval ${importAllChunks}`;
+
+    const page = await (await fetch(`${url}/ui/`)).text();
+    const assets = page.match(/assets\/[\w.-]+/g) ?? [];
+    expect(assets).toContainEqual(expect.stringMatching(/\.js$/));
+    for (const asset of assets) expect((await fetch(`${url}/ui/${asset}`)).status, asset).toBe(200);
+  } finally {
+    agent.kill('SIGKILL');
+    await agent;
+  }
+  return readdir(join(folder, 'etc'));
+}
