@@ -4,7 +4,7 @@
   hosts: rollcall_servers
   serial: 1
   become: true
-  gather_subset: [min]
+  gather_subset: ["!all", "!min", distribution, platform]
   roles: [rollcall]
 
 - name: Set up the client agents of rollcall
@@ -12,5 +12,5 @@
   serial: "{{ rollcall_clients_at_once | default(1) }}"
   any_errors_fatal: true
   become: true
-  gather_subset: [min]
+  gather_subset: ["!all", "!min", distribution, platform]
   roles: [rollcall]

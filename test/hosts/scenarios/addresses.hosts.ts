@@ -70,17 +70,15 @@ step('a host that gets a new address from DHCP comes back with that address', as
 step('gossip with full packets passes the tunnel in both directions', async () => {
   // Gossip puts as many waiting user events into a packet as fit. Events of many sizes fill packets up to their limit.
   const before = await router.tunnelPackets();
-  const token = await server.run('cat /etc/rollcall.d/operator.token');
+  const options = `-fsS -H 'X-Consul-Token: ${await server.run('cat /etc/rollcall.d/operator.token')}'`;
+  const url = 'http://127.0.0.1:8500/v1/event';
+  const payloads = Array.from({ length: 12 }, (_, index) => 'x'.repeat(40 + 25 * index));
+  const requests = payloads.map((payload) => `${options} -X PUT -d ${payload} ${url}/fire/test`);
+  for (const host of [server, branch]) await host.run(`curl --parallel ${requests.join(' --next ')}`);
   for (const host of [server, branch]) {
-    const sizes = Array.from({ length: 12 }, (_, index) => 40 + 25 * index);
-    const requests = sizes.map(
-      (size) =>
-        `-fsS -X PUT -H 'X-Consul-Token: ${token}' -d ${'x'.repeat(size)} http://127.0.0.1:8500/v1/event/fire/from-${host.name}`,
-    );
-    await host.run(`curl --parallel ${requests.join(' --next ')}`);
+    const received = async () => JSON.parse(await host.run(`curl ${options} ${url}/list`));
+    await expect.poll(received).toHaveLength(2 * payloads.length);
   }
-  const userEvents = async (host: typeof server) => (await get<unknown[]>(host, '/v1/event/list')).length;
-  for (const host of [server, branch]) await expect.poll(() => userEvents(host)).toBe(24);
   const after = await router.tunnelPackets();
   expect(after.dropped).toBe(0);
   expect(after.large).toBeGreaterThan(before.large);

@@ -1,6 +1,6 @@
 /** The playbook of examples/ansible sets up three servers and a client agent over SSH, and upgrades them to a higher version. */
 import { mkdtempSync, readFileSync } from 'node:fs';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { expect } from 'vitest';
@@ -160,10 +160,7 @@ function changedHosts(output: string): string[] {
 async function commandLinesUntil(end: Promise<unknown>): Promise<string> {
   const lines = new Set<string>();
   do {
-    for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
-      const read = (name: string) => readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
-      lines.add((await read('cmdline')).replaceAll('\0', ' '));
-    }
+    for (const line of (await run(['ps', '-e', '-ww', '-o', 'args='])).split('\n')) lines.add(line);
   } while (await Promise.race([end.then(() => false), setTimeout(100, true)]));
   return [...lines].join('\n');
 }
