@@ -31,7 +31,7 @@ const resendMs = 500;
 /** A ping without a name is for any member at the address. */
 const ping = { ...memberlistStructs.ping.zero, seqNo: 1 };
 
-/** Whether an ack arrives. The packet is padded to about `bytes`. */
+/** Whether an ack arrives. The packet is padded to `bytes`, unless that is only a few hundred. */
 export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Promise<boolean> {
   const encode = (sourceNode: string) =>
     encodePacket([encodeMessage({ ...ping, sourceNode })], {
@@ -40,7 +40,8 @@ export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Pr
       compress: false,
       seal: sealOf(options),
     });
-  const packet = encode('-'.repeat(Math.max(0, bytes - encode('-').length)));
+  // From 256 bytes on, the length of a text is always encoded with the same number of bytes.
+  const packet = encode('-'.repeat(Math.max(0, bytes - encode('-'.repeat(256)).length + 256)));
   const socket = udpSocketFor(to.host);
   const timers: NodeJS.Timeout[] = [];
   try {

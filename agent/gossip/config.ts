@@ -1,3 +1,5 @@
+import { packetBytesDefault } from '../../proto/gossip/packet.ts';
+
 /**
  * Timing and limits of gossip. The profiles are memberlist's: `lan` within a site, `wan` between sites, `local` for many agents
  * on one machine.
@@ -30,7 +32,7 @@ export interface GossipConfig {
   readonly pushPullIntervalMs: number;
   /** For connecting and for each side's message on a stream. */
   readonly streamTimeoutMs: number;
-  /** Size of a UDP packet before the checksum, in bytes. */
+  /** Largest UDP payload that is sent, in bytes, with label, encryption and checksum. */
   readonly packetBytesMax: number;
   /** Further members are rejected and counted. */
   readonly membersMax: number;
@@ -83,7 +85,7 @@ const lan: GossipConfig = {
   gossipToTheDeadMs: 30_000,
   pushPullIntervalMs: 30_000,
   streamTimeoutMs: 10_000,
-  packetBytesMax: 1_400,
+  packetBytesMax: packetBytesDefault,
   membersMax: 65_536,
   stallMs: 50,
   notifySuspects: true,

@@ -1,5 +1,7 @@
 /** Creates the objects of a gossip core and connects them. */
+
 import { labelOf } from '../../proto/gossip/label.ts';
+import type { Endpoint } from '../../proto/host.ts';
 import { AckHandlers } from './ack-handlers.ts';
 import { Counters } from './counters.ts';
 import { Awareness } from './detector/awareness.ts';
@@ -63,7 +65,19 @@ export function makeCore(options: GossipOptions, onQueued: () => void): GossipCo
     membersMax: config.membersMax,
     onQueued,
   });
-  const sender = new PacketSender({ send, random, keyring, label, packetBytesMax, broadcasts, counters });
+  // The timeout is short, so that members that are down do not use up the outgoing streams.
+  const sendOverTcp = (to: Endpoint, payload: Uint8Array): void =>
+    streamRequests.send(to, { type: 'user', payload }, 2 * config.probeIntervalMs);
+  const sender = new PacketSender({
+    send,
+    sendOverTcp,
+    random,
+    keyring,
+    label,
+    packetBytesMax,
+    broadcasts,
+    counters,
+  });
   const rejectedPackets = new RejectedPackets({
     timers,
     counters,

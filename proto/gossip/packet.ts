@@ -15,8 +15,12 @@ import { compressBody, decodeMessage, messageType, readMessage } from './memberl
 import type { PacketMessage } from './messages.ts';
 import { MsgpackReader, MsgpackWriter } from './msgpack.ts';
 
-/** memberlist's packet size, without label and checksum. */
-export const packetBytesDefault = 1400;
+/**
+ * Size of the largest UDP payload that rollcall sends, with label, encryption and checksum. With the headers of IPv6 (40 bytes) and UDP
+ * (8 bytes) it fits an MTU of 1,280, which is the least that IPv6 allows and is common in VPNs. Larger packets are accepted:
+ * memberlist sends 1,400 bytes and more.
+ */
+export const packetBytesDefault = 1232;
 /** Additional bytes of a message in a compound. */
 export const partOverhead = 2;
 /** memberlist up to 0.2.3 cannot decode a compound with more parts. */
@@ -28,6 +32,7 @@ const layersMax = 8;
 const messagesMax = 1024;
 
 const crcBytes = 5;
+const compoundHeadBytes = 2;
 
 export interface PacketOptions {
   /** See `label.ts`; empty for none. */
@@ -55,7 +60,7 @@ export interface DecodedPacket {
 
 /**
  * Bytes that remain for broadcasts after the first messages, which have `firstBytes` bytes. Each broadcast also needs
- * `partOverhead`.
+ * `partOverhead`. Room for a checksum is always kept.
  */
 export function packetRoom(options: {
   readonly label: Uint8Array;
@@ -66,7 +71,7 @@ export function packetRoom(options: {
 }): number {
   const { label, sealVersion, firstBytes = 0, packetBytesMax = packetBytesDefault } = options;
   const sealing = sealVersion === null ? 0 : sealOverhead(sealVersion);
-  return packetBytesMax - firstBytes - 2 - sealing - labelOverhead(label);
+  return packetBytesMax - firstBytes - compoundHeadBytes - crcBytes - sealing - labelOverhead(label);
 }
 
 /** `messages`: 1 to `partsMax` results of `encodeMessage`. */

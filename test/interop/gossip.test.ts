@@ -105,6 +105,22 @@ async function bothSee(
 }
 
 describeWithPeers('in one cluster with stock Serf', ['serf'], () => {
+  test('Serf accepts an event over TCP that does not fit into a packet', async () => {
+    const serf = await stock('stock', {
+      encryptKey: keys[0],
+      eventHandlers: ['user:large=wc -c > size.txt'],
+    });
+    // Without push/pull from this side. That of Serf comes after up to 30 s, and is why the counter is checked too.
+    const agent = await ours('agent', {
+      keys: [keys[0]],
+      config: { userEventBytesMax: 1_400, pushPullIntervalMs: 0 },
+    });
+    await agent.join([`${serf.addr}:${serf.port}`]);
+    await agent.fireEvent({ name: 'large', payload: Buffer.alloc(1_300, '\n'), coalesce: false });
+    expect(await until('the event', () => serf.handlerOutput('size.txt')?.trim() || undefined)).toBe('1300');
+    expect((await agent.stats()).messages_sent_over_tcp).toBeGreaterThan(0);
+  });
+
   test.each([
     ['plain', undefined],
     ['encrypted', keys[0]],

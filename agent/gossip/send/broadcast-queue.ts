@@ -125,6 +125,8 @@ export class Broadcasts {
   readonly intents: BroadcastQueue;
   readonly queries: BroadcastQueue;
   readonly events: BroadcastQueue;
+  /** Serf messages that do not fit into a packet. `take` leaves them out: they are sent over TCP. */
+  readonly oversized: BroadcastQueue;
   readonly #orders: readonly (readonly BroadcastQueue[])[];
   #packets = 0;
 
@@ -134,6 +136,7 @@ export class Broadcasts {
     this.intents = new BroadcastQueue(serf);
     this.queries = new BroadcastQueue(serf);
     this.events = new BroadcastQueue(serf);
+    this.oversized = new BroadcastQueue(serf);
     const serfs = [this.intents, this.queries, this.events];
     this.#orders = [
       [this.memberlist, ...serfs],
@@ -142,7 +145,9 @@ export class Broadcasts {
   }
 
   get size(): number {
-    return this.memberlist.size + this.intents.size + this.queries.size + this.events.size;
+    return (
+      this.memberlist.size + this.intents.size + this.queries.size + this.events.size + this.oversized.size
+    );
   }
 
   /** Broadcasts for a packet that already has `parts` parts and can get `bytesMax` more bytes. */

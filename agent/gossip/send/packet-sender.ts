@@ -1,13 +1,17 @@
-/** Sends UDP packets: messages with broadcasts in the remaining space, encrypted and labelled. */
+/**
+ * Sends UDP packets: messages with broadcasts in the remaining space, encrypted and labelled. No packet is larger than
+ * `packetBytesMax`. Serf and Consul send larger ones, so an event, query or response that this agent has to pass on may not fit. Such
+ * a message is sent over TCP, where memberlist accepts it too.
+ */
 import { nonceBytes, type Seal } from '../../../proto/gossip/encryption.ts';
-import { encodeMessage } from '../../../proto/gossip/memberlist-codec.ts';
+import { encodeMessage, messageType } from '../../../proto/gossip/memberlist-codec.ts';
 import type { PacketMessage } from '../../../proto/gossip/messages.ts';
 import { encodePacket, packetRoom, partOverhead } from '../../../proto/gossip/packet.ts';
 import type { Endpoint, Random, Send } from '../../../proto/host.ts';
 import type { Counters } from '../counters.ts';
 import type { Keyring } from '../keyring.ts';
 import type { MemberRecord } from '../members/node-records.ts';
-import type { Broadcasts } from './broadcast-queue.ts';
+import type { BroadcastQueue, Broadcasts } from './broadcast-queue.ts';
 
 /** First versions of memberlist's protocol with checksums, nacks and TCP pings. */
 const crcSince = 5;
@@ -21,6 +25,8 @@ const roomMin = 8;
 
 export interface PacketSenderOptions {
   readonly send: Send;
+  /** Sends the payload of a user message over TCP. */
+  readonly sendOverTcp: (to: Endpoint, payload: Uint8Array) => void;
   readonly random: Random;
   readonly keyring: Keyring;
   readonly label: Uint8Array;
@@ -41,17 +47,17 @@ export class PacketSender {
   /** Fills the rest of the packet with broadcasts. */
   send(to: Endpoint, ...messages: PacketMessage[]): void {
     const parts = messages.map(encodeMessage);
-    this.#sendPacket(to, [...parts, ...this.#takeBroadcasts(parts)], false);
+    this.#sendParts(to, [...parts, ...this.#takeBroadcasts(parts)], false);
   }
 
   /** Without broadcasts, for Serf messages that the receiver relays. */
   sendExactly(to: Endpoint, ...messages: PacketMessage[]): void {
-    this.#sendPacket(to, messages.map(encodeMessage), false);
+    this.#sendParts(to, messages.map(encodeMessage), false);
   }
 
   /** Without broadcasts, and with a checksum if the member supports it. */
   sendToMember(member: MemberRecord, ...messages: PacketMessage[]): void {
-    this.#sendPacket(member.endpoint, messages.map(encodeMessage), checksCrc(member));
+    this.#sendParts(member.endpoint, messages.map(encodeMessage), checksCrc(member));
   }
 
   /**
@@ -59,13 +65,28 @@ export class PacketSender {
    * sent often enough or was replaced.
    */
   broadcast(message: PacketMessage & { readonly node: string }, onSent: (() => void) | null = null): void {
-    this.broadcasts.memberlist.queue(encodeMessage(message), message.node, onSent);
+    const bytes = encodeMessage(message);
+    if (this.#roomAfter([bytes]) >= 0) this.broadcasts.memberlist.queue(bytes, message.node, onSent);
+    else {
+      // Only a sender with a name of hundreds of bytes causes this. The next push/pull carries the state of the member.
+      this.#options.counters.add('messages_too_large');
+      onSent?.();
+    }
   }
 
-  /** Sends a packet of broadcasts, if there are any. */
+  /** Queues an encoded Serf message for all members. `onSent` is called when it was sent often enough. */
+  broadcastSerf(queue: BroadcastQueue, payload: Uint8Array, onSent: (() => void) | null = null): void {
+    const bytes = encodeMessage({ type: 'user', payload });
+    (this.#roomAfter([bytes]) >= 0 ? queue : this.broadcasts.oversized).queue(bytes, null, onSent);
+  }
+
+  /** Sends a packet of broadcasts, if there are any, and at most one broadcast that needs TCP. */
   gossip(to: MemberRecord): void {
     const broadcasts = this.#takeBroadcasts([]);
     if (broadcasts.length > 0) this.#sendPacket(to.endpoint, broadcasts, checksCrc(to));
+    const oversized: Uint8Array[] = [];
+    this.broadcasts.oversized.take(Number.POSITIVE_INFINITY, 1, oversized);
+    for (const message of oversized) this.#sendOversized(to.endpoint, message);
   }
 
   /** How to encrypt the next packet or stream; null without encryption. */
@@ -78,14 +99,33 @@ export class PacketSender {
   /** Broadcasts that fit into a packet behind these parts. */
   #takeBroadcasts(parts: readonly Uint8Array[]): Uint8Array[] {
     if (this.broadcasts.size === 0) return [];
+    const room = this.#roomAfter(parts);
+    return room < roomMin ? [] : this.broadcasts.take(room, parts.length);
+  }
+
+  /** Bytes that are left in a packet with these parts; negative if they do not fit. */
+  #roomAfter(parts: readonly Uint8Array[]): number {
     const { keyring, label, packetBytesMax } = this.#options;
-    const room = packetRoom({
+    return packetRoom({
       label,
       sealVersion: keyring.primary === null ? null : sealVersion,
       firstBytes: parts.reduce((bytes, part) => bytes + part.length + partOverhead, 0),
       packetBytesMax,
     });
-    return room < roomMin ? [] : this.broadcasts.take(room, parts.length);
+  }
+
+  /** In one packet if they fit, and otherwise one by one. */
+  #sendParts(to: Endpoint, parts: readonly Uint8Array[], crc: boolean): void {
+    if (this.#roomAfter(parts) >= 0) this.#sendPacket(to, parts, crc);
+    else if (parts.length === 1) this.#sendOversized(to, parts[0]!);
+    else for (const part of parts) this.#sendParts(to, [part], crc);
+  }
+
+  #sendOversized(to: Endpoint, message: Uint8Array): void {
+    const { counters, sendOverTcp } = this.#options;
+    const isUserMessage = message[0] === messageType.user;
+    counters.add(isUserMessage ? 'messages_sent_over_tcp' : 'messages_too_large');
+    if (isUserMessage) sendOverTcp(to, message.subarray(1));
   }
 
   #sendPacket(to: Endpoint, messages: readonly Uint8Array[], crc: boolean): void {

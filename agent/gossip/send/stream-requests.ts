@@ -64,6 +64,11 @@ export class StreamRequests {
     });
   }
 
+  /** Sends a message that has no response. Like a UDP packet, it may be lost. */
+  send(to: Endpoint, message: StreamMessage, timeoutMs: number): void {
+    this.#options.streams.exchange(to, this.#encode(message, 'client'), timeoutMs, null);
+  }
+
   /** Reads one request from an accepted connection and replies with what `serve` returns. */
   accept(from: Endpoint, serve: (message: StreamMessage) => StreamMessage | null): StreamReader {
     const { decryptOptions, rejectedPackets } = this.#options;

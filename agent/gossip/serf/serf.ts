@@ -1,12 +1,10 @@
 /** Serf's layer above memberlist: intents, user events and queries, and the member list with the status that they give. */
-import { messageType } from '../../../proto/gossip/memberlist-codec.ts';
 import { queryFlagNoBroadcast, type SerfMessage } from '../../../proto/gossip/messages.ts';
 import { decodeSerf, encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import { ipToText } from '../members/addresses.ts';
 import type { MemberRecord } from '../members/node-records.ts';
 import type { Evidence, MembershipChange } from '../membership.ts';
-import type { BroadcastQueue } from '../send/broadcast-queue.ts';
 import { Intents } from './intents.ts';
 import { InternalQueries, internalPrefix } from './internal-queries.ts';
 import { LamportClock } from './lamport.ts';
@@ -150,7 +148,8 @@ export class Serf {
       return;
     }
     const queue = this.#process(message);
-    if (queue !== null) this.#broadcast(sender.broadcasts[queue], encoded);
+    // The bytes are passed on unchanged.
+    if (queue !== null) sender.broadcastSerf(sender.broadcasts[queue], encoded);
   }
 
   encodeState(scope: StateScope = everything): Uint8Array {
@@ -168,13 +167,13 @@ export class Serf {
     const ltime = this.clocks.members.increment();
     serfMembers.setLtime(localNode.number, ltime);
     const message = encodeSerf({ type: 'serf.join', ltime, node: localNode.name });
-    this.#broadcast(sender.broadcasts.intents, message);
+    sender.broadcastSerf(sender.broadcasts.intents, message);
   }
 
   /** `onSent` is called when the intent was sent often enough. */
   broadcastLeave(onSent: () => void): void {
     const { localNode, sender } = this.#options;
-    this.#broadcast(sender.broadcasts.intents, this.#leaveIntent(localNode.name, false), onSent);
+    sender.broadcastSerf(sender.broadcasts.intents, this.#leaveIntent(localNode.name, false), onSent);
   }
 
   /**
@@ -186,18 +185,21 @@ export class Serf {
     const encoded = this.#leaveIntent(node, prune);
     const isOtherAlive = (number: number) =>
       number !== localNode.number && serfMembers.status(number) === 'alive';
-    if ([...serfMembers.numbers()].some(isOtherAlive)) this.#broadcast(sender.broadcasts.intents, encoded);
+    if ([...serfMembers.numbers()].some(isOtherAlive))
+      sender.broadcastSerf(sender.broadcasts.intents, encoded);
   }
 
   /** Throws BAD_REQUEST when the event is too large. */
   fireEvent(name: string, payload: Uint8Array, coalesce: boolean): void {
-    this.#broadcast(this.#options.sender.broadcasts.events, this.events.fire(name, payload, coalesce));
+    const { sender } = this.#options;
+    sender.broadcastSerf(sender.broadcasts.events, this.events.fire(name, payload, coalesce));
   }
 
   /** Throws BAD_REQUEST or BUSY. */
   query(request: QueryOptions, callbacks: QueryCallbacks): void {
     const { query, encoded } = this.#querySender.start(request, callbacks);
-    this.#broadcast(this.#options.sender.broadcasts.queries, encoded);
+    const { sender } = this.#options;
+    sender.broadcastSerf(sender.broadcasts.queries, encoded);
     this.#queryResponder.receive(query);
   }
 
@@ -247,13 +249,5 @@ export class Serf {
   #report(kind: MembershipChange['kind'], number: number, evidence: Evidence | null = null): void {
     const { onEvent, serfMembers } = this.#options;
     onEvent({ kind: 'change', change: { kind, member: serfMembers.member(number), evidence } });
-  }
-
-  /** The bytes of a received message are passed on unchanged. */
-  #broadcast(queue: BroadcastQueue, encoded: Uint8Array, onSent: (() => void) | null = null): void {
-    const message = new Uint8Array(1 + encoded.length);
-    message[0] = messageType.user;
-    message.set(encoded, 1);
-    queue.queue(message, null, onSent);
   }
 }

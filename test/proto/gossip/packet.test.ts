@@ -85,14 +85,14 @@ describe('sending', () => {
           parts.push(part);
         }
         const seal = version === null ? null : { key, nonce, version };
-        const packet = encodePacket(parts, { ...bare, label, seal });
+        const packet = encodePacket(parts, { ...bare, label, seal, crc: true });
         expect(packet.length).toBeLessThanOrEqual(packetBytesDefault);
         expect(packet.length + partOverhead + part.length).toBeGreaterThan(packetBytesDefault - 16);
       }
     }
     const alone = packetRoom({ label: noLabel, sealVersion: null });
     expect(packetRoom({ label: noLabel, sealVersion: null, firstBytes: 66 })).toBe(alone - 66);
-    expect(alone).toBe(1398);
+    expect(alone).toBe(1225);
   });
 
   test('packets that stock agents cannot decode are never encoded', () => {

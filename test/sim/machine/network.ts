@@ -34,6 +34,7 @@ export interface Listener {
 export interface NetworkCounters {
   packets: number;
   packetBytes: number;
+  largestPacketBytes: number;
   packetsLost: number;
   exchanges: number;
   exchangeBytes: number;
@@ -49,6 +50,7 @@ export class VirtualNetwork {
   readonly counters: NetworkCounters = {
     packets: 0,
     packetBytes: 0,
+    largestPacketBytes: 0,
     packetsLost: 0,
     exchanges: 0,
     exchangeBytes: 0,
@@ -84,6 +86,7 @@ export class VirtualNetwork {
 
   send(from: Endpoint, to: Endpoint, packet: Uint8Array): void {
     this.counters.packetBytes += packet.length;
+    this.counters.largestPacketBytes = Math.max(this.counters.largestPacketBytes, packet.length);
     if (!this.firewall.passes({ from: from.host, to: to.host, traffic: 'gossip-udp' }, packet.length)) return;
     this.sendUnreliably(from.host, to.host, () => {
       this.#trace(to, packet);

@@ -36,9 +36,22 @@ test('a packet keeps to its maximum size with a label and encryption', () => {
   }
   core.sender.gossip(peer);
   const bytes = core.counters.get('packet_bytes_sent');
-  // The checksum of five bytes is not part of memberlist's limit.
-  expect(bytes).toBeLessThanOrEqual(1_405);
-  expect(bytes).toBeGreaterThan(1_300);
+  expect(bytes).toBeLessThanOrEqual(1_232);
+  expect(bytes).toBeGreaterThan(1_200);
+});
+
+test('messages that do not fit into one packet are sent in several', () => {
+  const { core, addMember, sent, takeSent } = setup();
+  const messages = ['a', 'b'].map((letter) => suspectOf('web', letter.repeat(700)));
+  core.sender.send(addMember('peer').endpoint, ...messages);
+  expect(sent).toHaveLength(2);
+  expect(takeSent('peer')).toEqual(messages);
+});
+
+test('a message about a member that fits into no packet is counted, and does not stay in the queue', () => {
+  const { core } = setup();
+  core.sender.broadcast(suspectOf('web', 'a'.repeat(1_300)));
+  expect([core.sender.broadcasts.size, core.counters.get('messages_too_large')]).toEqual([0, 1]);
 });
 
 test('a newer message about a member replaces the older one', () => {
