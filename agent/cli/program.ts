@@ -48,7 +48,10 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   operator: ['Manage Raft servers and recover from quorum loss.', () => import('./commands/operator.ts')],
   snapshot: ['Save, inspect and restore snapshots of server state.', () => import('./commands/snapshot.ts')],
   tls: ['Create a CA and certificates.', () => import('./commands/tls.ts')],
-  validate: ['Validate configuration files.', () => import('./commands/validate.ts')],
+  validate: [
+    'Check whether an agent would start with a configuration.',
+    () => import('./commands/validate.ts'),
+  ],
   check: ['Test a check from a file, or run one now.', () => import('./commands/check-test.ts')],
   config: [
     'Show the effective configuration, or convert files to YAML.',

@@ -18,6 +18,8 @@ export interface AgentConfig extends ValuesOf<typeof settings> {
   readonly configPaths: readonly string[];
   /** How `advertise` was chosen. Null if `advertise_addr` or `bind_addr` names the address. */
   readonly addressChoice: AddressChoice | null;
+  /** The warnings about the files, one line each. */
+  readonly warnings: readonly string[];
   /** Which fields are secret, and which need a restart. */
   readonly settingTable: readonly SettingInfo[];
 }

@@ -7,7 +7,7 @@ import type { AgentConfig } from './agent-config.ts';
 import { defaultLayer, devLayer } from './defaults.ts';
 import { type Definitions, readDefinitions } from './definitions/definitions.ts';
 import { expandDefinitions } from './definitions/expand.ts';
-import { type Problem, Problems } from './problems.ts';
+import { formatProblem, type Problem, Problems } from './problems.ts';
 import { resolveConfig } from './resolve.ts';
 import { applyRules, hostLayer } from './rules.ts';
 import { keysAt } from './schema.ts';
@@ -24,6 +24,7 @@ import { describeForeignFile, isForeignText } from './sources/foreign-file.ts';
 import { type HostFacts, thisHost } from './sources/host-addresses.ts';
 import { mergeLayers } from './sources/merge.ts';
 import { parseConfigText } from './sources/parse.ts';
+import { reportSkippedFiles } from './sources/skipped-files.ts';
 import { map, type SourceObject } from './sources/source-tree.ts';
 import { validateSettings } from './validate.ts';
 
@@ -62,10 +63,11 @@ export async function loadConfig(
 
   const files = await readConfigFiles(request.paths, problems);
   const readable = !problems.failed;
+  await reportSkippedFiles(request.paths, files, problems);
   const parsed = files.flatMap((file) => readTree(file, problems) ?? []).map(withoutEmptySettings);
   // If a file cannot be read, settings that seem to be missing may be in it, so they are not reported.
   const complete = request.partial !== true && readable && parsed.length === files.length;
-  const references = { env: host.env, complete };
+  const references = { env: host.env, read: host.read, complete };
   const filled = await Promise.all(parsed.map((file) => resolveRefs(file, isSetting, references, problems)));
   const given = [...filled, flagLayer(request.flags), ...(request.extra ? [request.extra] : [])].map(
     (layer) => resolveAddressTemplates(layer, { host, complete }, problems),
@@ -89,11 +91,18 @@ export async function loadConfig(
     : { tree: expanded, choice: null };
   const tree = applyRules(advertised.tree, { dev, complete }, problems);
 
-  const options = { dev, folder, configPaths: request.paths, addressChoice: advertised.choice };
+  const sorted = problems.sorted(files.map((file) => file.path));
+  const options = {
+    dev,
+    folder,
+    warnings: sorted.map(formatProblem),
+    configPaths: request.paths,
+    addressChoice: advertised.choice,
+  };
   return {
     config: problems.failed || !complete ? null : resolveConfig(tree, definitions, options),
     definitions,
-    problems: problems.sorted(files.map((file) => file.path)),
+    problems: sorted,
     tree,
     files: files.map((file) => file.path),
   };

@@ -16,6 +16,8 @@ export interface ResolveOptions {
   /** Base folder for a relative `data_dir`. */
   readonly folder: string;
   readonly configPaths: readonly string[];
+  /** Default: none. */
+  readonly warnings?: readonly string[];
   /** Default: null. */
   readonly addressChoice?: AddressChoice | null;
 }
@@ -32,6 +34,7 @@ export function resolveConfig(
     secrets: [...new Set([...collectSecrets(tree), ...marked])].filter((secret) => secret !== ''),
     configPaths: options.configPaths,
     addressChoice: options.addressChoice ?? null,
+    warnings: options.warnings ?? [],
     settingTable,
   });
 }

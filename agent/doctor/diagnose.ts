@@ -38,7 +38,12 @@ export async function diagnose(config: AgentConfig, agent: RunningAgent | null):
   return { Node: config.nodeName, Findings: findings.flat() };
 }
 
-async function savedKeys({ dataDir, keepsKeyring, encrypt }: AgentConfig): Promise<readonly Uint8Array[]> {
+/** The gossip keys with which an agent would start. Rejects if the keyring file is damaged. */
+export async function savedKeys({
+  dataDir,
+  keepsKeyring,
+  encrypt,
+}: AgentConfig): Promise<readonly Uint8Array[]> {
   if (encrypt === null) return [];
   const path = dataDir !== null && keepsKeyring ? `${dataDir}/local/gossip.keyring` : null;
   return (await loadKeyring(new RealDisk(), path, [encrypt])).keys;

@@ -10,31 +10,48 @@ import { listenAdvice } from '../startup-errors.ts';
 import { codeOf, critical, orPassing, type Result, skipped } from './finding.ts';
 
 export async function examinePorts(config: AgentConfig): Promise<readonly Result[]> {
-  const { ports, bind, dataDir } = config;
+  const { dataDir } = config;
   if (dataDir !== null && (await lockOwner(dataDir)) !== null) {
     return [
       skipped('An agent with this data_dir is running. `rollcall doctor` without options examines it.'),
     ];
   }
+  const ports = listenersOf(config).map(([, port]) => port);
+  return orPassing(await listenProblems(config, []), `The ports ${ports.join(', ')} are free.`);
+}
+
+/** Opens and closes each port. Errors with one of the `ignored` codes, such as EADDRINUSE, are left out. */
+export async function listenProblems(config: AgentConfig, ignored: readonly string[]): Promise<Result[]> {
+  const problems: Result[] = [];
+  for (const [key, port, hosts, protocols] of listenersOf(config)) {
+    for (const host of hosts) {
+      for (const protocol of protocols)
+        problems.push(...(await tryListen(key, protocol, { host, port }, ignored)));
+    }
+  }
+  return problems;
+}
+
+function listenersOf(config: AgentConfig) {
+  const { ports, bind } = config;
   const listeners = [
     ['serf_lan', bind.port, [bind.host], ['TCP', 'UDP']],
     ['server', config.server ? ports.server : -1, [bind.host], ['TCP']],
     ['http', ports.http, config.clientHosts, ['TCP']],
     ['https', ports.https, config.httpsHosts, ['TCP']],
     ['read_only', ports.readOnly, config.readOnlyHosts, ['TCP']],
+    ['status_page', ports.statusPage, config.statusPageHosts, ['TCP']],
     ['dns', ports.dns, config.dnsHosts, ['TCP', 'UDP']],
   ] as const;
-  const used = listeners.filter(([, port]) => port !== -1);
-  const problems: Result[] = [];
-  for (const [key, port, hosts, protocols] of used) {
-    for (const host of hosts) {
-      for (const protocol of protocols) problems.push(...(await tryListen(key, protocol, { host, port })));
-    }
-  }
-  return orPassing(problems, `The ports ${used.map(([, port]) => port).join(', ')} are free.`);
+  return listeners.filter(([, port]) => port !== -1);
 }
 
-async function tryListen(key: string, protocol: 'TCP' | 'UDP', at: Endpoint): Promise<Result[]> {
+async function tryListen(
+  key: string,
+  protocol: 'TCP' | 'UDP',
+  at: Endpoint,
+  ignored: readonly string[],
+): Promise<Result[]> {
   const listener =
     protocol === 'TCP'
       ? createServer((socket) => socket.destroy()).listen(at)
@@ -44,6 +61,7 @@ async function tryListen(key: string, protocol: 'TCP' | 'UDP', at: Endpoint): Pr
     return [];
   } catch (error) {
     const code = codeOf(error);
+    if (ignored.includes(code)) return [];
     const message = `Cannot listen on ${protocol} ${formatAddress(at)} (ports.${key}): ${listenAdvice[code] ?? code}.`;
     return [
       critical(message, code === 'EADDRINUSE' ? `Find the program: ss -lntup sport = :${at.port}` : ''),

@@ -25,7 +25,7 @@ export function makeReloader(
       logger.setLevel(current.config.logLevel);
       autoReload.set(current.config.autoReload);
       if (difference.live.includes('notify')) server?.reload();
-      return { items, ...difference };
+      return { items, ...difference, ...(next.warnings.length > 0 && { warnings: next.warnings }) };
     },
     report: (problem) => local.services.agentChecks.report('config', problem),
   });

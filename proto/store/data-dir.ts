@@ -51,7 +51,7 @@ export interface DataFolderPorts {
   readonly nodeId?: string;
 }
 
-const subfolders = ['raft', 'events', 'snapshots', 'journal', 'local'] as const;
+export const subfolders = ['raft', 'events', 'snapshots', 'journal', 'local'] as const;
 type Subfolder = (typeof subfolders)[number];
 /** Emptied by `takeNewId`: votes and acknowledgements belong to the old node id. Events are the same on all servers. */
 const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
@@ -90,10 +90,7 @@ export class DataFolder {
     const release = (await lock?.acquire(path)) ?? (async () => {});
     try {
       const meta = (await readMeta(disk, path)) ?? (await createMeta(path, ports));
-      if (ports.nodeId !== undefined && meta.nodeId !== ports.nodeId.toLowerCase()) {
-        const text = `${path} belongs to node ${meta.nodeId}, and node_id is ${ports.nodeId}: correct node_id, or choose another data_dir`;
-        throw new ExpectedError('DISK_FOREIGN', text);
-      }
+      requireNodeId(path, meta, ports.nodeId);
       const folder = new DataFolder(path, ports, meta, release);
       await folder.#finishEmptying();
       return folder;
@@ -197,11 +194,18 @@ function unreadableMeta(path: string, reason: string): ExpectedError {
   return new ExpectedError('DISK_DAMAGED', text);
 }
 
-/** Writes nothing. Undefined for a directory that no agent has used yet. Rejects with DISK_FOREIGN or DISK_DAMAGED, as `open` would. */
-export async function inspectDataDir(disk: Disk, folder: string): Promise<Meta | undefined> {
+/** Writes nothing. Undefined for a directory that no agent has used yet. Rejects with DISK_FOREIGN or DISK_DAMAGED, as `open` would with this `nodeId`. */
+export async function inspectDataDir(disk: Disk, folder: string, nodeId?: string): Promise<Meta | undefined> {
   const meta = await readMeta(disk, folder);
   if (meta === undefined) await requireUnused(disk, folder);
+  else requireNodeId(folder, meta, nodeId);
   return meta;
+}
+
+function requireNodeId(folder: string, meta: Meta, nodeId: string | undefined): void {
+  if (nodeId === undefined || meta.nodeId === nodeId.toLowerCase()) return;
+  const text = `${folder} belongs to node ${meta.nodeId}, and node_id is ${nodeId}: correct node_id, or choose another data_dir`;
+  throw new ExpectedError('DISK_FOREIGN', text);
 }
 
 async function requireUnused(disk: Disk, folder: string): Promise<void> {

@@ -13,6 +13,7 @@ export function command(io: Io): Command {
     const difference: ConfigDifference =
       body === '' ? { items: [], live: [], restart: [] } : parseJson(body, api.base);
     if (options.format === 'json') return printJson(io, difference);
+    for (const warning of difference.warnings ?? []) await io.printError(`${stripControlChars(warning)}\n`);
     await io.print(body === '' ? 'Reloaded.\n' : formatDifference(difference));
   });
 }

@@ -1,25 +1,115 @@
-/** `rollcall validate FILE…`: prints all errors and warnings of configuration files. */
+/** `rollcall validate PATH…`: says whether an agent would start with a configuration, and prints all errors and warnings. */
+import { existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
-import { loadConfig } from '../../config/load.ts';
-import { formatProblem, type Problem } from '../../config/problems.ts';
+import { type LoadRequest, loadConfig } from '../../config/load.ts';
+import { formatProblem, type Problem, Problems } from '../../config/problems.ts';
+import { readText } from '../../config/sources/files.ts';
+import type { AgentFlags } from '../../config/sources/flags.ts';
+import { type HostFacts, thisHost } from '../../config/sources/host-addresses.ts';
+import { valueAt } from '../../config/sources/source-tree.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { becomeServiceUser, readingCredentials, serviceWith } from '../validate/as-service.ts';
+import type { ServiceUnit } from '../validate/service-unit.ts';
+import { reportStartProblems } from '../validate/start-problems.ts';
+import { withAgentFlags } from './agent.ts';
+
+interface Options extends AgentFlags, Pick<SharedOptions, 'format'> {
+  readonly partial?: boolean;
+}
+
+interface Plan {
+  readonly request: LoadRequest;
+  readonly host: HostFacts;
+  /** Says in which way the files were checked. */
+  readonly note: string;
+  /** If the files are those of the service. */
+  readonly unit?: ServiceUnit;
+}
+
+/** Stands for the data directory that the agent will get as an option. */
+const unknownDataDir = '/nonexistent';
+const partialNote = 'Checked as a part of a configuration, which does not show whether an agent would start';
+
+const help = `
+A directory, or files that set data_dir, are checked as the start of an agent on this host would check them. Add the options that the
+agent gets, such as --server. For the directory of the systemd service, use sudo: the options, user, environment and credentials are then
+those of the service. Other files are checked as a part of a configuration.`;
 
 export function command(io: Io): Command {
-  return withFormat(new Command())
+  const validate = withFormat(new Command())
     .argument('<path...>', 'configuration files, or directories of .yaml, .yml, .json and .hcl files')
-    .addHelpText('after', '\nThe files may be a part of a configuration: missing keys are not errors.')
-    .action(async (paths: string[], options: SharedOptions) => {
-      const { problems, files } = await loadConfig({ paths, flags: {}, partial: true });
-      const errors = problems.filter((problem) => problem.level === 'error').length;
-      if (options.format === 'json') {
-        await printJson(io, { Valid: errors === 0, Files: files, Problems: problems.map(toJson) });
-      } else {
-        for (const problem of problems) await io.print(`${stripControlChars(formatProblem(problem))}\n`);
-        await io.print(`${summary(files.length, errors, problems.length - errors)}\n`);
-      }
-      if (errors > 0) throw new Exit(exitFailed);
-    });
+    .option(
+      '--partial',
+      'the files are a part of a configuration, or are for another host: what is missing is not an error',
+    )
+    .addHelpText('after', help)
+    .optionsGroup('Options of the agent:');
+  for (const option of withAgentFlags(new Command()).options)
+    if (option.attributeName() !== 'config') validate.addOption(option);
+  return validate.action(async (paths: string[], { format, partial = false, ...flags }: Options) => {
+    const plan = await planFor({ paths, flags, partial }, io);
+    const { problems, files } = await examine(plan);
+    const errors = problems.filter((problem) => problem.level === 'error').length;
+    if (format === 'json') {
+      const Partial = plan.request.partial === true;
+      await printJson(io, { Valid: errors === 0, Partial, Files: files, Problems: problems.map(toJson) });
+    } else {
+      for (const problem of problems) await io.print(`${stripControlChars(formatProblem(problem))}\n`);
+      await io.print(`${summary(files.length, errors, problems.length - errors)}\n`);
+      if (plan.note !== '') await io.printError(`${plan.note}\n`);
+    }
+    if (errors > 0) throw new Exit(exitFailed);
+  });
+}
+
+/** For the files of the systemd service, this process becomes the user of the service. */
+async function planFor(given: LoadRequest, io: Io): Promise<Plan> {
+  const host = thisHost();
+  const asPart = { ...given, partial: true };
+  const service = given.partial ? null : await serviceWith(given.paths, io);
+  if (service !== null) {
+    const { unit, request, isWhole } = service;
+    if (!becomeServiceUser(unit))
+      return { request: asPart, host, note: `${partialNote}: use sudo to check as the user ${unit.user}.` };
+    const { env, workingDirectory } = unit;
+    return {
+      request: isWhole ? { ...request, flags: { ...request.flags, ...given.flags } } : asPart,
+      host: { ...host, env, folder: workingDirectory, read: readingCredentials(unit) },
+      unit,
+      note: isWhole
+        ? `Checked as rollcall.service would start, with the user ${unit.user}.`
+        : `${partialNote}: for that, name ${request.paths.join(' ')}.`,
+    };
+  }
+  if (given.partial) return { request: given, host, note: '' };
+  if (given.flags.dev || given.flags.dataDir !== undefined) return { request: given, host, note: '' };
+  const kinds = await Promise.all(given.paths.map((path) => stat(path).catch(() => null)));
+  // A pipe can be read only once.
+  const canReadTwice = kinds.every((kind) => kind?.isFile() || kind?.isDirectory());
+  if (canReadTwice && valueAt((await loadConfig(asPart)).tree, ['data_dir']))
+    return { request: given, host, note: '' };
+  if (kinds.some((kind) => kind?.isDirectory()))
+    return { request: { ...given, flags: { ...given.flags, dataDir: unknownDataDir } }, host, note: '' };
+  return {
+    request: asPart,
+    host,
+    note: `${partialNote}: for that, name all files, and add --data-dir or --dev.`,
+  };
+}
+
+async function examine({ request, host, unit }: Plan) {
+  const { config, problems, files } = await loadConfig(request, host);
+  if (config === null) return { problems, files };
+  const ofStart = new Problems();
+  const createdBySystemd = unit?.stateDirectories.filter((path) => !existsSync(path)) ?? [];
+  const dataDir = [unknownDataDir, ...createdBySystemd].includes(config.dataDir ?? '')
+    ? null
+    : config.dataDir;
+  const mayUseLowPorts = unit?.mayUseLowPorts ?? false;
+  await reportStartProblems({ ...config, dataDir }, { read: host.read ?? readText, mayUseLowPorts }, ofStart);
+  return { problems: [...problems, ...ofStart.sorted([])], files };
 }
 
 export function toJson(problem: Problem) {

@@ -8,12 +8,18 @@ import { serverNameOf, type TlsMaterial, tlsNetwork } from '../../../proto/rpc/t
 import type { AgentConfig, HttpsConfig, TlsConfig } from '../../config/agent-config.ts';
 import type { HttpsCertificates } from '../../config/https-certificates.ts';
 import { readCertificates } from '../../config/sources/certificate-files.ts';
+import { type ReadText, readText } from '../../config/sources/files.ts';
 
 export class TlsReloader {
   /** TCP, with TLS if the configuration has a `tls` block. */
   readonly network: StreamNetwork = tlsNetwork(() => this.#material);
   #material: TlsMaterial | null = null;
   #https: HttpsCertificates | null = null;
+  readonly #read: ReadText;
+
+  constructor(read = readText) {
+    this.#read = read;
+  }
 
   /** Certificates of the HTTP API; another object after each reload. Null without an HTTPS listener. */
   readonly https = (): HttpsCertificates | null => this.#https;
@@ -30,20 +36,21 @@ export class TlsReloader {
 
   /** Rejects with BAD_REQUEST, which names the file and the problem, and changes nothing. */
   async use(config: Pick<AgentConfig, 'tls' | 'https' | 'datacenter'>): Promise<void> {
-    const material = config.tls === null ? null : await readMaterial(config.tls, config.datacenter);
-    this.#https = config.https === null ? null : await readHttps(config.https);
+    const material =
+      config.tls === null ? null : await readMaterial(config.tls, config.datacenter, this.#read);
+    this.#https = config.https === null ? null : await readHttps(config.https, this.#read);
     this.#material = material;
   }
 }
 
-async function readMaterial(tls: TlsConfig, datacenter: string): Promise<TlsMaterial> {
+async function readMaterial(tls: TlsConfig, datacenter: string, read: ReadText): Promise<TlsMaterial> {
   const { verifyIncoming, verifyOutgoing, verifyServerHostname, minVersion, ciphers, domain } = tls;
   const serverNames = [serverNameOf(datacenter), serverNameOf(datacenter, domain)];
   const rules = { verifyIncoming, verifyOutgoing, verifyServerHostname, serverNames, minVersion, ciphers };
-  return { ...(await readCertificates(tls)), ...rules };
+  return { ...(await readCertificates(tls, read)), ...rules };
 }
 
-async function readHttps(config: HttpsConfig): Promise<HttpsCertificates> {
+async function readHttps(config: HttpsConfig, read: ReadText): Promise<HttpsCertificates> {
   const { minVersion, ciphers } = config;
-  return { ...(await readCertificates(config)), minVersion, ...(ciphers === '' ? {} : { ciphers }) };
+  return { ...(await readCertificates(config, read)), minVersion, ...(ciphers === '' ? {} : { ciphers }) };
 }

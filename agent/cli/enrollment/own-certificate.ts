@@ -22,11 +22,13 @@ export function isCertificateFor(certificate: string, { ca, key }: { ca: string;
 
 /**
  * Call it before `tls` reads the files; undefined if the host is not enrolled. A server that was off for long signs a new
- * certificate. On a client agent that rejects with BAD_REQUEST, which says what to do.
+ * certificate. On a client agent that rejects with BAD_REQUEST, which says what to do. `store` gets each new
+ * certificate as PEM; by default it replaces the file.
  */
 export async function openOwnCertificate(
   config: AgentConfig,
   tls: TlsReloader,
+  store = (certificate: string) => storeCertificate(config.tls!.certFile, certificate),
 ): Promise<OwnCertificate | undefined> {
   if (config.enrollment === null || config.tls === null) return undefined;
   const { certFile, keyFile } = config.tls;
@@ -35,13 +37,6 @@ export async function openOwnCertificate(
     const publicKey = publicKeyOf(await readFile(keyFile, 'utf8'));
     return authority.issue({ node: config.nodeName, role: 'server', publicKey });
   };
-  // Not the disk of the agent, which continues in memory when it is full: the next start needs this file.
-  const store = (certificate: string) =>
-    writeFileAtomically(new RealDisk(), certFile, Buffer.from(certificate), { mode: 0o600 }).catch(
-      (error) => {
-        throw writeError(certFile, error);
-      },
-    );
   // `tls` reports a file that cannot be read.
   const validity = await readFile(certFile, 'utf8')
     .then(validityOf)
@@ -65,4 +60,13 @@ export async function openOwnCertificate(
       tls.useCertificate(certificate);
     },
   };
+}
+
+/** Not on the disk of the agent, which continues in memory when it is full: the next start needs this file. */
+function storeCertificate(path: string, certificate: string): Promise<void> {
+  return writeFileAtomically(new RealDisk(), path, Buffer.from(certificate), { mode: 0o600 }).catch(
+    (error) => {
+      throw writeError(path, error);
+    },
+  );
 }

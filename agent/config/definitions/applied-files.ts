@@ -6,6 +6,7 @@ import { type Problem, Problems } from '../problems.ts';
 import { type ConfigFile, readConfigFiles } from '../sources/files.ts';
 import { mergeLayers } from '../sources/merge.ts';
 import { parseConfigText } from '../sources/parse.ts';
+import { reportSkippedFiles } from '../sources/skipped-files.ts';
 import {
   formatPlace,
   list,
@@ -35,6 +36,7 @@ export interface AppliedFiles {
 export async function readAppliedFiles(paths: readonly string[]): Promise<AppliedFiles> {
   const problems = new Problems();
   const read = await readConfigFiles(paths, problems);
+  await reportSkippedFiles(paths, read, problems);
   const trees = read.flatMap((file) => treeOf(file, problems) ?? []);
   const definitions =
     trees.length === 0 ? {} : definitionsIn(expandDefinitions(mergeLayers(trees), problems), problems);

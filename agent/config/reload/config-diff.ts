@@ -19,6 +19,8 @@ export interface ConfigDifference {
   readonly live: readonly string[];
   /** Configuration keys that keep their old value until the agent restarts. */
   readonly restart: readonly string[];
+  /** Warnings about the new files, such as one that is skipped. Missing if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 /** The changed configuration keys. */

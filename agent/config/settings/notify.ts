@@ -57,7 +57,8 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
   const isForServers = Object.keys(settings).some((key) => key !== 'page_url');
   if (complete && isForServers && read(tree, 'server') !== true) {
     const except = settings.page_url === undefined ? '' : ', except for page_url';
-    report('error', [], `has no effect on this agent${except}: the servers send the notifications`);
+    // Not an error, because one folder is often copied to all hosts.
+    report('warning', [], `has no effect on this agent${except}: the servers send the notifications`);
   }
   const { receivers = [], routes = [] } = settings;
   const names = receivers.map(({ name }) => name);

@@ -4,9 +4,17 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
 import type { HttpsConfig } from '../agent-config.ts';
+import { readText } from './files.ts';
 
 /** PEM texts; '' for files that are not configured. */
-export async function readCertificates(tls: HttpsConfig): Promise<{ ca: string; cert: string; key: string }> {
+export async function readCertificates(
+  tls: HttpsConfig,
+  readPem = readText,
+): Promise<{ ca: string; cert: string; key: string }> {
+  const read = (name: string, path: string) =>
+    readPem(path).catch((error: unknown) => {
+      throw fileError(name, path, error);
+    });
   const noFile = tls.caPath === '' ? '' : await readFolder(tls.caPath);
   const ca = tls.caFile === '' ? noFile : await read('ca_file', tls.caFile);
   if (tls.caFile !== '') check('ca_file', tls.caFile, () => parseCertificate(ca));
@@ -34,14 +42,6 @@ async function readFolder(folder: string): Promise<string> {
     return ca;
   } catch (error) {
     throw fileError('ca_path', folder, error);
-  }
-}
-
-async function read(name: string, path: string): Promise<string> {
-  try {
-    return await readFile(path, 'utf8');
-  } catch (error) {
-    throw fileError(name, path, error);
   }
 }
 

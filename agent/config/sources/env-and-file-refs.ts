@@ -2,10 +2,11 @@
  * Resolves `${env:NAME}` and `${file:/path}`, which keep secrets out of configuration files. They are
  * resolved again on reload. The values are masked in `config explain` and in the output of checks.
  */
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
 import type { Problems } from '../problems.ts';
+import { type ReadText, readText } from './files.ts';
 import {
   list,
   map,
@@ -22,6 +23,8 @@ const fileBytesMax = 65_536;
 
 export interface ReferenceOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** Default: from the disk. */
+  readonly read?: ReadText | undefined;
   /** False if only some files are validated, perhaps on another host; a missing value is then a warning. */
   readonly complete: boolean;
 }
@@ -63,7 +66,8 @@ export async function resolveRefs(
     let filled = text;
     const secrets: string[] = [];
     for (const [mark, where, name] of text.matchAll(marks)) {
-      const found = where === 'env' ? fromEnvironment(name!, options.env) : await fromFile(name!);
+      const found =
+        where === 'env' ? fromEnvironment(name!, options.env) : await fromFile(name!, options.read);
       if ('wrong' in found) {
         problems[options.complete ? 'error' : 'warning'](located.at, path, `${mark} ${found.wrong}`);
         continue;
@@ -83,12 +87,13 @@ function fromEnvironment(name: string, env: ReferenceOptions['env']): Found {
 }
 
 /** Content of the file without the newline at its end. */
-async function fromFile(path: string): Promise<Found> {
+async function fromFile(path: string, read = readText): Promise<Found> {
   if (!isAbsolute(path)) return { wrong: 'must name a file by its absolute path' };
   try {
-    if ((await stat(path)).size > fileBytesMax)
+    // If `stat` fails, `read` reports why.
+    if (((await stat(path).catch(() => null))?.size ?? 0) > fileBytesMax)
       return { wrong: `names a file of more than ${fileBytesMax} bytes` };
-    return { value: (await readFile(path, 'utf8')).replace(/\r?\n$/, '') };
+    return { value: (await read(path)).replace(/\r?\n$/, '') };
   } catch (error) {
     return { wrong: `cannot be read: ${messageOf(error)}` };
   }

@@ -4,7 +4,7 @@ import { extname, join } from 'node:path';
 import { Problems } from '../problems.ts';
 import type { Place } from './source-tree.ts';
 
-const readable = ['.yaml', '.yml', '.json', '.hcl'];
+export const configExtensions = ['.yaml', '.yml', '.json', '.hcl'];
 /** Larger files are refused without reading them. */
 const fileBytesMax = 16 * 1024 * 1024;
 /** Maximum number of attempts to read a folder that changes while it is read. */
@@ -15,6 +15,15 @@ export interface ConfigFile {
   readonly text: string;
   /** Only its folder was named, which may also have files of other programs. */
   readonly isInFolder: boolean;
+}
+
+/** Reads a file that a configuration refers to, such as a key. `rollcall validate` has its own, for the credentials of systemd. */
+export type ReadText = (path: string) => Promise<string>;
+
+export const readText: ReadText = (path) => readFile(path, 'utf8');
+
+export function isConfigName(name: string): boolean {
+  return configExtensions.includes(extname(name));
 }
 
 /**
@@ -49,7 +58,7 @@ async function readFolder(path: string, problems: Problems): Promise<ConfigFile[
 async function readPath(path: string, problems: Problems): Promise<ConfigFile[]> {
   const files: ConfigFile[] = [];
   for (const file of await filesOf(path, problems)) {
-    const text = await readText(file, problems);
+    const text = await readConfigText(file, problems);
     if (text !== undefined) files.push({ path: file, text, isInFolder: file !== path });
   }
   return files;
@@ -76,10 +85,10 @@ async function filesOf(path: string, problems: Problems): Promise<string[]> {
     const found: string[] = [];
     for (const name of (await readdir(path)).filter((name) => !name.startsWith('.')).sort()) {
       const file = join(path, name);
-      if (readable.includes(extname(name)) && !(await isFolder(file))) found.push(file);
+      if (isConfigName(name) && !(await isFolder(file))) found.push(file);
     }
     if (found.length === 0) {
-      problems.warning(top(path), [], `the folder holds no ${readable.join(', ')} file`);
+      problems.warning(top(path), [], `the folder holds no ${configExtensions.join(', ')} file`);
     }
     return found;
   } catch (error) {
@@ -89,14 +98,14 @@ async function filesOf(path: string, problems: Problems): Promise<string[]> {
 }
 
 /** False for a broken link; reading it reports the error. */
-function isFolder(path: string): Promise<boolean> {
+export function isFolder(path: string): Promise<boolean> {
   return stat(path).then(
     (facts) => facts.isDirectory(),
     () => false,
   );
 }
 
-async function readText(path: string, problems: Problems): Promise<string | undefined> {
+async function readConfigText(path: string, problems: Problems): Promise<string | undefined> {
   try {
     if ((await stat(path)).size > fileBytesMax) {
       problems.error(top(path), [], `is larger than ${fileBytesMax / 1024 / 1024} MiB`);

@@ -1,6 +1,7 @@
 /** Facts about the host that the configuration depends on. Tests pass their own. */
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
+import type { ReadText } from './files.ts';
 
 export interface HostAddress {
   readonly interface: string;
@@ -18,6 +19,8 @@ export interface HostFacts {
   /** Interface of the default IPv4 route, or ''. */
   readonly defaultInterface: string;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** Reads the file of a `${file:…}`. Default: from the disk. */
+  readonly read?: ReadText;
 }
 
 export function thisHost(): HostFacts {

@@ -109,7 +109,12 @@ export const operations = {
   },
   'PUT /v1/agent/reload': {
     summary: 'Reload the configuration.',
-    answer: z.object({ items, live: z.array(text), restart: z.array(text) }),
+    answer: z.object({
+      items,
+      live: z.array(text),
+      restart: z.array(text),
+      warnings: z.array(text).optional(),
+    }),
   },
   'PUT /v1/agent/maintenance': { summary: 'Maintenance mode of the node.', query: maintenance },
 } satisfies Operations;

@@ -1,5 +1,6 @@
-# Configuration of this agent. Every file in this folder is read. Test changes with `rollcall validate /etc/rollcall.d`, then apply them
-# with `systemctl reload rollcall`. All keys: /usr/lib/rollcall/docs/reference/configuration.md
+# Configuration of this agent. Every .yaml, .yml, .json and .hcl file in this folder is read. Test changes with
+# `sudo rollcall validate /etc/rollcall.d`, then apply them with `sudo systemctl reload rollcall`.
+# All keys: /usr/lib/rollcall/docs/reference/configuration.md
 
 # `rollcall init` and `rollcall enroll` write enrollment.yaml. The keys below are only for a cluster that you set up by hand.
 
@@ -11,7 +12,7 @@ retry_join: []
 # server: true
 # bootstrap_expect: 3
 
-# Without a private IPv4 address, the address that other members use:
+# The address at which other hosts reach this one. Default: that of the route to the servers; see /usr/lib/rollcall/docs/networks.md.
 # advertise_addr: 203.0.113.7
 
 # The gossip key, from `rollcall keygen`, in the file /etc/credstore/rollcall.encrypt:

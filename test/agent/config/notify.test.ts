@@ -57,12 +57,12 @@ test.each([
   expect(problemsOf(`{receiver: ops, ${first}}\n    - {receiver: ops, ${second}}`)).toEqual([]);
 });
 
-test('receivers on a client agent are an error', () => {
+test('receivers on a client agent cause a warning', () => {
   const problems = new Problems();
   const tree = parseConfigText('a.yaml', head.replace('server: true', 'server: false'), problems)!;
   checkNotify(tree, { complete: true }, problems);
   expect(problems.sorted(['a.yaml']).map(formatProblem)).toEqual([
-    expect.stringMatching(/error: notify.*no effect/),
+    expect.stringMatching(/warning: notify.*no effect/),
   ]);
 });
 

@@ -31,7 +31,7 @@ test('validate prints all errors and warnings and has exit code 1', async () => 
 test('validate accepts a part of a configuration', async () => {
   file('a.yaml', 'check: {name: web, http: "http://localhost/", interval: 10s}\n');
   file('b.json', '{"server": true}');
-  expect(await rollcall(['validate', folder])).toEqual({
+  expect(await rollcall(['validate', '--partial', folder])).toEqual({
     code: 0,
     out: '2 files read: no errors, no warnings\n',
     error: '',

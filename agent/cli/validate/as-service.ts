@@ -1,0 +1,90 @@
+/** Lets `rollcall validate` see the files as the systemd service would. */
+import { execFileSync } from 'node:child_process';
+import { realpath } from 'node:fs/promises';
+import { userInfo } from 'node:os';
+import { resolve } from 'node:path';
+import { Command } from 'commander';
+import { messageOf } from '../../../proto/errors.ts';
+import type { LoadRequest } from '../../config/load.ts';
+import type { ReadText } from '../../config/sources/files.ts';
+import { readText } from '../../config/sources/files.ts';
+import { requestOf, withAgentFlags } from '../commands/agent.ts';
+import { Exit, exitFailed, type Io } from '../terminal.ts';
+import { credentialsFolder, readServiceUnit, type ServiceUnit } from './service-unit.ts';
+
+export interface Service {
+  readonly unit: ServiceUnit;
+  /** What the agent of the service loads. */
+  readonly request: LoadRequest;
+  /** Whether the paths of the command are the whole configuration of the service, and not only some of its files. */
+  readonly isWhole: boolean;
+}
+
+/** Null unless all `paths` belong to the configuration of the installed service. */
+export async function serviceWith(
+  paths: readonly string[],
+  { env }: Pick<Io, 'env'>,
+): Promise<Service | null> {
+  const unit = await readServiceUnit(env);
+  if (unit === null) return null;
+  const parser = withAgentFlags(new Command())
+    .exitOverride()
+    .configureOutput({ writeErr() {} });
+  let wrongOption: unknown;
+  try {
+    parser.parse(unit.args, { from: 'user' });
+  } catch (error) {
+    wrongOption = error;
+  }
+  const { paths: relative, flags } = requestOf(parser.opts());
+  const request = { paths: relative.map((path) => resolve(unit.workingDirectory, path)), flags };
+  const [own, given] = await Promise.all([realPaths(request.paths), realPaths(paths)]);
+  if (!given.every((path) => own.some((each) => path === each || path.startsWith(`${each}/`)))) return null;
+  if (wrongOption !== undefined)
+    throw new Exit(
+      exitFailed,
+      `ExecStart of rollcall.service is wrong: ${messageOf(wrongOption).replace(/^error: /, '')}`,
+    );
+  return { unit, request, isWhole: given.some((path) => own.includes(path)) };
+}
+
+function realPaths(paths: readonly string[]): Promise<string[]> {
+  return Promise.all(paths.map((path) => realpath(path).catch(() => resolve(path))));
+}
+
+/**
+ * Changes the user and groups of this process to those of the service, for good. Returns false if this process is neither root nor that
+ * user. Throws an `Exit` if the user or one of the groups does not exist.
+ */
+export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceUnit): boolean {
+  if (process.geteuid?.() !== 0) return [userInfo().username, String(process.geteuid?.())].includes(user);
+  if (user === 'root') return true;
+  const idOrName = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
+  const ids = (flag: string) =>
+    execFileSync('id', [flag, user], { encoding: 'utf8', stdio: 'pipe' }).trim().split(' ');
+  try {
+    const gid = group || ids('-g')[0]!;
+    // `id -G` lists the primary group first, which `Group=` replaces.
+    process.setgroups!([gid, ...ids('-G').slice(1), ...supplementaryGroups].map(idOrName));
+    process.setgid!(idOrName(gid));
+    process.setuid!(idOrName(user));
+    return true;
+  } catch (error) {
+    throw new Exit(
+      exitFailed,
+      `rollcall.service cannot run as the user ${user}: ${messageOf(error).trim().split('\n').at(-1)}`,
+    );
+  }
+}
+
+/** Reads files as the service would at its next start, when systemd has copied the credentials anew. */
+export function readingCredentials({ credentials }: ServiceUnit): ReadText {
+  return async (path) => {
+    if (!path.startsWith(`${credentialsFolder}/`)) return readText(path);
+    const text = credentials.get(path);
+    if (text !== undefined) return text;
+    throw new Error(
+      'the service has no such credential: it needs a line LoadCredential= in the unit, and the file that the line names, by default in /etc/credstore',
+    );
+  };
+}

@@ -1,0 +1,176 @@
+/**
+ * Reads from the unit files of systemd how the service `rollcall` starts the agent: its arguments, user, environment and credentials.
+ * `systemctl show` does not print credentials, and does not work while an image is built.
+ */
+import { execFile } from 'node:child_process';
+import { readdir, readFile } from 'node:fs/promises';
+import { isAbsolute, join } from 'node:path';
+import { promisify } from 'node:util';
+
+export interface ServiceUnit {
+  /** The arguments after `rollcall agent`. */
+  readonly args: readonly string[];
+  readonly user: string;
+  /** '' for the primary group of the user. */
+  readonly group: string;
+  readonly supplementaryGroups: readonly string[];
+  readonly workingDirectory: string;
+  /** The folders that systemd creates for the service at its start. */
+  readonly stateDirectories: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** The content of each credential that this process can read, by the path that it has while the service runs. */
+  readonly credentials: ReadonlyMap<string, string>;
+  /** Whether the unit grants the capability for ports below 1024. */
+  readonly mayUseLowPorts: boolean;
+}
+
+const unitName = 'rollcall.service';
+export const credentialsFolder = `/run/credentials/${unitName}`;
+/** In the order of precedence. */
+const unitFolders = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
+  (top) => `${top}/systemd/system`,
+);
+const credentialStores = ['/etc', '/run', '/usr/local/lib', '/usr/lib'].map((top) => `${top}/credstore`);
+const specifiers: Readonly<Record<string, string>> = {
+  '%': '%',
+  d: credentialsFolder,
+  E: '/etc',
+  S: '/var/lib',
+  t: '/run',
+  n: unitName,
+  N: 'rollcall',
+  p: 'rollcall',
+};
+
+/** The values of a key of the section `[Service]`, in the order of the files. */
+type Settings = (key: string) => readonly string[];
+
+/** Null if there is no such unit, or if it does not run `rollcall agent`. Like systemd, it honours SYSTEMD_UNIT_PATH in `env`. */
+export async function readServiceUnit(
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<ServiceUnit | null> {
+  const folders = env.SYSTEMD_UNIT_PATH?.split(':').flatMap((each) => each || unitFolders) ?? unitFolders;
+  const all = await readSettings(folders);
+  const last = (key: string) => all(key).at(-1) ?? '';
+  const user = last('User') || 'root';
+  const serviceEnv = await environmentOf(all, user);
+  const words = wordsOf(last('ExecStart')).flatMap((word) => expandVariables(word, serviceEnv));
+  if (!words.includes('agent')) return null;
+  return {
+    args: words.slice(words.indexOf('agent') + 1),
+    user,
+    group: last('Group'),
+    supplementaryGroups: all('SupplementaryGroups').flatMap(wordsOf),
+    workingDirectory: last('WorkingDirectory').replace(/^-/, '') || '/',
+    stateDirectories: all('StateDirectory')
+      .flatMap(wordsOf)
+      .map((name) => join('/var/lib', name)),
+    env: serviceEnv,
+    credentials: await credentialsOf(all),
+    mayUseLowPorts: all('AmbientCapabilities').some((value) => /CAP_NET_BIND_SERVICE/i.test(value)),
+  };
+}
+
+async function readSettings(folders: readonly string[]): Promise<Settings> {
+  const unit = await firstReadable(folders.map((folder) => join(folder, unitName)));
+  // Of two drop-ins with the same name, only the one in the earlier folder counts.
+  const dropIns = new Map<string, string>();
+  for (const folder of folders.toReversed().map((each) => join(each, `${unitName}.d`))) {
+    for (const name of await namesIn(folder))
+      if (name.endsWith('.conf')) dropIns.set(name, join(folder, name));
+  }
+  const paths = unit === undefined ? [] : [...dropIns.keys()].sort().map((name) => dropIns.get(name)!);
+  const values = new Map<string, string[]>();
+  for (const text of [unit, ...(await Promise.all(paths.map(textOf)))]) {
+    let section = '';
+    for (const line of (text ?? '')
+      .replaceAll(/^[ \t]*[#;].*\n?/gm, '')
+      .replaceAll('\\\n', ' ')
+      .split('\n')) {
+      section = /^\s*\[(.*)\]/.exec(line)?.[1] ?? section;
+      const [, key, value] = /^\s*(\w+)\s*=\s*(.*?)\s*$/.exec(line) ?? [];
+      if (key === undefined || section !== 'Service') continue;
+      const expanded = value!.replaceAll(/%(.)/g, (whole, letter: string) => specifiers[letter] ?? whole);
+      // An empty value clears the list.
+      values.set(key, value === '' ? [] : [...(values.get(key) ?? []), expanded]);
+    }
+  }
+  return (key) => values.get(key) ?? [];
+}
+
+async function environmentOf(all: Settings, user: string): Promise<Record<string, string>> {
+  const env: Record<string, string> = {
+    PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+    USER: user,
+    LOGNAME: user,
+    CREDENTIALS_DIRECTORY: credentialsFolder,
+  };
+  for (const assignment of all('Environment').flatMap(wordsOf)) {
+    const [name, ...value] = assignment.split('=');
+    env[name!] = value.join('=');
+  }
+  for (const path of all('EnvironmentFile')) {
+    const text = (await textOf(path.replace(/^-/, ''))) ?? '';
+    // Unlike in a shell, a line with `export` is ignored, and `#` after a value belongs to the value.
+    const assignments = /^[ \t]*(\w+)[ \t]*=[ \t]*(?:'([^']*)'|"((?:\\.|[^"\\])*)"|((?:\\.|[^\n\\])*))/gms;
+    for (const [, name, single, double, bare] of text.matchAll(assignments)) {
+      const unescaped =
+        double?.replaceAll(/\\(["\\`$])|\\\n/g, '$1') ?? bare?.trimEnd().replaceAll(/\\\n|\\(.)/g, '$1');
+      env[name!] = single ?? unescaped!;
+    }
+  }
+  return env;
+}
+
+async function credentialsOf(all: Settings): Promise<Map<string, string>> {
+  const credentials = new Map<string, string>();
+  const add = (name: string, text: string | undefined) => {
+    if (text !== undefined) credentials.set(join(credentialsFolder, name), text);
+  };
+  const pairsOf = (key: string) => all(key).map((value) => value.split(/:(.*)/s) as [string, string?]);
+  const sourcesOf = (source: string, suffix: string) =>
+    isAbsolute(source) ? [source] : credentialStores.map((store) => join(store + suffix, source));
+  // The sources of these are not read here, and only root can read the others. A running service has copies.
+  const isIncomplete =
+    process.geteuid?.() !== 0 || [...all('ImportCredential'), ...all('SetCredentialEncrypted')].length > 0;
+  for (const name of isIncomplete ? await namesIn(credentialsFolder) : [])
+    add(name, await textOf(join(credentialsFolder, name)));
+  for (const [name, value] of pairsOf('SetCredential')) add(name, value);
+  for (const [name, source = name] of pairsOf('LoadCredential'))
+    add(name, await firstReadable(sourcesOf(source, '')));
+  for (const [name, source = name] of pairsOf('LoadCredentialEncrypted')) {
+    for (const path of sourcesOf(source, '.encrypted').toReversed()) add(name, await decrypted(name, path));
+  }
+  return credentials;
+}
+
+function decrypted(name: string, path: string): Promise<string | undefined> {
+  return promisify(execFile)('systemd-creds', ['decrypt', `--name=${name}`, path, '-']).then(
+    ({ stdout }) => stdout,
+    () => undefined,
+  );
+}
+
+/** Splits at spaces outside of quotes, and removes the quotes. */
+function wordsOf(text: string): string[] {
+  const words = text.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
+  return words.map((word) => word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'));
+}
+
+/** A word `$NAME` becomes the words of the value. A name in braces is replaced within its word. */
+function expandVariables(word: string, env: Readonly<Record<string, string>>): string[] {
+  if (/^\$\w+$/.test(word)) return wordsOf(env[word.slice(1)] ?? '');
+  return [word.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => env[name] ?? '')];
+}
+
+async function firstReadable(paths: readonly string[]): Promise<string | undefined> {
+  return (await Promise.all(paths.map(textOf))).find((text) => text !== undefined);
+}
+
+function textOf(path: string): Promise<string | undefined> {
+  return readFile(path, 'utf8').catch(() => undefined);
+}
+
+function namesIn(folder: string): Promise<string[]> {
+  return readdir(folder).catch(() => []);
+}

@@ -1,0 +1,90 @@
+/**
+ * Finds what would stop an agent after it has loaded a valid configuration: certificates, keys, the data directory and ports. It calls
+ * the functions that the start calls, but writes nothing.
+ */
+import { access, constants, readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { messageOf } from '../../../proto/errors.ts';
+import { inspectDataDir, subfolders } from '../../../proto/store/data-dir.ts';
+import type { AgentConfig } from '../../config/agent-config.ts';
+import type { Problems } from '../../config/problems.ts';
+import type { ReadText } from '../../config/sources/files.ts';
+import { savedKeys } from '../../doctor/diagnose.ts';
+import { listenProblems } from '../../doctor/ports.ts';
+import { existingFolder } from '../../doctor/rights.ts';
+import { RealDisk } from '../../host/disk.ts';
+import { lockOwner } from '../../host/folder-lock.ts';
+import { TlsReloader } from '../daemon/tls-reloader.ts';
+import { loadAuthority } from '../enrollment/authority.ts';
+import { openOwnCertificate } from '../enrollment/own-certificate.ts';
+
+export interface StartOptions {
+  readonly read: ReadText;
+  /** The agent will have a capability for ports below 1024 that this process lacks. */
+  readonly mayUseLowPorts: boolean;
+}
+
+const at = { file: 'start', line: 0, column: 0 };
+
+/** `config.dataDir` is null if the agent has none, or if it is unknown. */
+export async function reportStartProblems(
+  config: AgentConfig,
+  { read, mayUseLowPorts }: StartOptions,
+  problems: Problems,
+): Promise<void> {
+  const { dataDir } = config;
+  const attempt = (work: Promise<unknown>) =>
+    work.catch((error: unknown) => problems.error(at, [], messageOf(error)));
+  await attempt(readCertificates(config, read));
+  if (config.server && config.enrollment !== null) await attempt(loadAuthority(config));
+  if (dataDir !== null) {
+    await attempt(examineDataDir(config, dataDir, problems));
+    await attempt(savedKeys(config));
+  }
+  // The ports may be those of the very agent that is to be restarted.
+  const mayBeRunning = dataDir === null || (await lockOwner(dataDir)) !== null;
+  const ignored = [...(mayBeRunning ? ['EADDRINUSE'] : []), ...(mayUseLowPorts ? ['EACCES'] : [])];
+  for (const { Message } of await listenProblems(config, ignored)) problems.error(at, [], Message);
+}
+
+/** A server replaces its own expired certificate at the start. Here the new one stays in memory. */
+async function readCertificates(config: AgentConfig, read: ReadText): Promise<void> {
+  let renewed: string | undefined;
+  const tls = new TlsReloader(async (path) => (path === config.tls?.certFile && renewed) || read(path));
+  await openOwnCertificate(config, tls, async (certificate) => {
+    renewed = certificate;
+  });
+  await tls.use(config);
+}
+
+async function examineDataDir(
+  { server, nodeId }: AgentConfig,
+  dataDir: string,
+  problems: Problems,
+): Promise<void> {
+  const folder = await existingFolder(dataDir);
+  const parts = subfolders.map((name) => join(dataDir, name));
+  const files = await Promise.all(
+    parts.map(async (part) => (await readdir(part).catch(() => [])).map((name) => join(part, name))),
+  );
+  const advice = `give ${dataDir} and its files to the user of the agent (chown -R)`;
+  const unreadable = await firstDenied([...parts, ...files.flat()], constants.R_OK);
+  if (unreadable !== undefined) throw new Error(`cannot read ${unreadable}: ${advice}`);
+  // The files in `local` are replaced and not changed, which only needs the folder.
+  const changed = files.flat().filter((path) => !path.startsWith(join(dataDir, 'local/')));
+  const unwritable = await firstDenied([folder, ...parts, ...changed], constants.W_OK);
+  if (unwritable !== undefined) {
+    const text = `cannot write ${unwritable}${server ? '' : ', so the agent would keep its state only in memory'}: ${advice}`;
+    problems[server ? 'error' : 'warning'](at, [], text);
+  }
+  if (await stat(dataDir).catch(() => null))
+    await inspectDataDir(new RealDisk(), dataDir, nodeId ?? undefined);
+}
+
+async function firstDenied(paths: readonly string[], mode: number): Promise<string | undefined> {
+  for (const path of paths) {
+    const code = await access(path, mode).catch((error: NodeJS.ErrnoException) => error.code);
+    if (code !== undefined && code !== 'ENOENT') return path;
+  }
+  return undefined;
+}

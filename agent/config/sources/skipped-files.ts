@@ -1,0 +1,90 @@
+/** Names the files in a configuration folder that are not read, because somebody who writes `checks.conf` expects its checks to run. */
+import { readdir } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import type { Problems } from '../problems.ts';
+import { type ConfigFile, configExtensions, isConfigName, isFolder } from './files.ts';
+
+/** Tokens, keys, programs, documents, and files that were switched off on purpose. */
+const notConfiguration =
+  /\.(token|pem|crt|key|sh|py|pl|md|disabled|off|example|sample)$|^(README|LICENSE)(\.txt)?$|^lost\+found$/;
+/** What editors, package managers and Ansible add to the name of a file when they keep another version of it. */
+const backupSuffix =
+  /(\.\d+\.[\d@:-]+)?~$|#$|\.(bak|old|orig|save|tmp|swp|rpm(new|save|orig)|(dpkg|ucf)-\w+)$/;
+/** Lock files of Emacs, attributes of macOS, and the versions of a Kubernetes ConfigMap. */
+const hiddenByProgram = /^\.[#_.]/;
+const warningsMax = 20;
+const subfolderDepthMax = 3;
+
+/** Adds a warning for each such file or subfolder. `paths` are the files and folders that were named, and `files` what was read from them. */
+export async function reportSkippedFiles(
+  paths: readonly string[],
+  files: readonly ConfigFile[],
+  problems: Problems,
+): Promise<void> {
+  const named = paths.map((path) => resolve(path));
+  // Such as the file of `${file:…}`, a certificate, or the script of a check. A comment does not count.
+  const settings = files.map(({ text }) => text.replaceAll(/^\s*(#|\/\/).*/gm, '')).join('\n');
+  const isUsed = (path: string) => named.includes(resolve(path)) || settings.includes(resolve(path));
+
+  async function hasUnreadConfiguration(folder: string, depth: number): Promise<boolean> {
+    if (named.includes(resolve(folder))) return false;
+    for (const name of await namesIn(folder)) {
+      const path = join(folder, name);
+      if (name.startsWith('.')) continue;
+      if (await isFolder(path)) {
+        if (depth < subfolderDepthMax && (await hasUnreadConfiguration(path, depth + 1))) return true;
+      } else if ((isConfigName(name) || name.endsWith('.conf')) && !isUsed(path)) return true;
+    }
+    return false;
+  }
+
+  /** Null if the entry is read, or if it is no mistake. */
+  async function reasonFor(
+    folder: string,
+    name: string,
+    siblings: readonly string[],
+  ): Promise<string | null> {
+    const path = join(folder, name);
+    if (name.startsWith('.')) {
+      const isMistake = isConfigName(name) && !hiddenByProgram.test(name) && !isUsed(path);
+      return isMistake ? 'its name starts with a dot' : null;
+    }
+    if (notConfiguration.test(name)) return null;
+    if (await isFolder(path))
+      return (await hasUnreadConfiguration(path, 1))
+        ? 'subfolders are not read: move its files up, or name it with another --config'
+        : null;
+    if (isConfigName(name) || isUsed(path)) return null;
+    // A backup without its original may be the only copy: rpm renames a changed file to `.rpmsave` when the package is removed.
+    const isBackup =
+      backupSuffix.test(name) && siblings.includes(name.replace(backupSuffix, '').replace(/^#/, ''));
+    return isBackup
+      ? null
+      : `only files that end in ${configExtensions.join(', ')} are read: rename it, or move it out of this folder`;
+  }
+
+  for (const folder of paths) {
+    const names = await namesIn(folder);
+    let count = 0;
+    for (const name of names) {
+      const reason = await reasonFor(folder, name, names);
+      if (reason !== null && ++count <= warningsMax)
+        problems.warning(
+          { file: join(folder, name), line: 0, column: 0 },
+          [],
+          `is skipped, because ${reason}`,
+        );
+    }
+    if (count > warningsMax)
+      problems.warning(
+        { file: folder, line: 0, column: 0 },
+        [],
+        `${count - warningsMax} more files are skipped`,
+      );
+  }
+}
+
+/** Empty for a file. */
+async function namesIn(folder: string): Promise<string[]> {
+  return (await readdir(folder).catch(() => [])).sort();
+}

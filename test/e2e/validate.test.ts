@@ -1,0 +1,115 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: the tests need this syntax in plain strings
+/** `rollcall validate` and the start of a real agent give the same verdict. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { freePort } from '../ports.ts';
+
+const main = fileURLToPath(new URL('../../dist/agent/cli/main.js', import.meta.url));
+
+let folder = '';
+let httpPort = 0;
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'validate-'));
+  chmodSync(folder, 0o755);
+  httpPort = await freePort('127.0.0.1');
+  write('etc/a.yaml', `bind_addr: 127.0.0.1\nports: {http: ${httpPort}, dns: 0, serf_lan: 0, server: 0}\n`);
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+function write(name: string, text: string, mode = 0o644): void {
+  mkdirSync(dirname(join(folder, name)), { recursive: true });
+  writeFileSync(join(folder, name), text.replaceAll('FOLDER', folder));
+  chmodSync(join(folder, name), mode);
+}
+
+function rollcall(...args: string[]) {
+  const env = { ...process.env, SYSTEMD_UNIT_PATH: join(folder, 'units') };
+  const { status, stdout, stderr } = spawnSync(process.execPath, [main, ...args], {
+    cwd: folder,
+    env,
+    encoding: 'utf8',
+  });
+  return { status, text: stdout + stderr };
+}
+
+const tls = 'tls: {internal_rpc: {ca_file: FOLDER/ca.pem, verify_outgoing: true}}';
+const key = 'encrypt: MDEyMzQ1Njc4OWFiY2RlZg==';
+
+test.each([
+  [/has no effect on a client agent/, { 'etc/b.yaml': 'event_log: {max_age: 1h}' }],
+  [/ca_file/, { 'etc/b.yaml': tls, 'ca.pem': 'not a certificate' }],
+  [/this host does not have the address/, { 'etc/b.yaml': 'client_addr: 203.0.113.7' }],
+  [/meta.json is unreadable/, { 'data/meta.json': '{' }],
+  [
+    /gossip keyring .* is damaged/,
+    { 'etc/b.yaml': key, 'data/local/gossip.keyring': '{', 'data/meta.json': meta() },
+  ],
+  [
+    /correct node_id/,
+    { 'etc/b.yaml': 'node_id: 22222222-2222-4222-8222-222222222222', 'data/meta.json': meta() },
+  ],
+])('both refuse with %s', (reason, files) => {
+  for (const [name, text] of Object.entries(files)) write(name, text);
+  const refusal = { status: 1, text: expect.stringMatching(reason) };
+  expect(rollcall('validate', 'etc', '--data-dir', 'data')).toEqual(refusal);
+  expect(rollcall('agent', '--config', 'etc', '--data-dir', 'data')).toEqual(refusal);
+});
+
+function meta(): string {
+  return JSON.stringify({
+    format: 2,
+    nodeId: '11111111-1111-4111-8111-111111111111',
+    clusterId: null,
+    createdAt: '',
+  });
+}
+
+test('the start, validate and reload accept notify on a client agent, and name a skipped file', async () => {
+  write('etc/notify.yaml', 'notify: {receivers: [{name: ops, type: slack, url: "https://example.com/"}]}');
+  write('etc/checks.conf', '');
+  const warnings = /notify: has no effect.*checks.conf: warning: is skipped/s;
+  const agent = spawn(process.execPath, [main, 'agent', '--config', 'etc', '--data-dir', 'data'], {
+    cwd: folder,
+  });
+  const ended = once(agent, 'exit');
+  let log = '';
+  for (const stream of [agent.stdout, agent.stderr]) stream.on('data', (data) => (log += data));
+  try {
+    await expect.poll(() => log, { timeout: 30_000 }).toContain('started');
+    expect(log).toMatch(warnings);
+    const acceptance = { status: 0, text: expect.stringMatching(warnings) };
+    expect(rollcall('validate', 'etc', '--data-dir', 'data')).toEqual(acceptance);
+    expect(rollcall('reload', '--http-addr', `127.0.0.1:${httpPort}`)).toEqual(acceptance);
+    // The port belongs to the agent of another data directory.
+    expect(rollcall('validate', 'etc', '--data-dir', 'other').text).toContain('the port is in use');
+  } finally {
+    agent.kill('SIGKILL');
+    await ended;
+  }
+});
+
+test.runIf(process.getuid?.() === 0).each([
+  ['etc/b.yaml', 0o600, /b.yaml: error: cannot be read: permission denied/],
+  ['etc', 0o700, /etc: error: cannot be read: permission denied/],
+  ['name', 0o600, /node_name: .* cannot be read: EACCES/],
+  ['ca.pem', 0o600, /ca_file .* EACCES/],
+])('root finds that the user of the service cannot read %s', (name, mode, reason) => {
+  const start = 'ExecStart=/usr/bin/rollcall agent --data-dir FOLDER/data --config FOLDER/etc';
+  write('units/rollcall.service', `[Service]\nUser=nobody\nLoadCredential=key:FOLDER/key\n${start}`);
+  write(
+    'etc/b.yaml',
+    `node_name: \${file:FOLDER/name}\nencrypt: \${file:/run/credentials/rollcall.service/key}\n${tls}`,
+  );
+  write('key', 'MDEyMzQ1Njc4OWFiY2RlZg==', 0o600);
+  write('name', 'web-1');
+  write('ca.pem', 'not a certificate');
+  chmodSync(join(folder, name), mode);
+  const { status, text } = rollcall('validate', 'etc');
+  expect([status, text]).toEqual([1, expect.stringMatching(reason)]);
+  expect(text).not.toContain('encrypt');
+});
