@@ -59,6 +59,8 @@ export class Subscriber {
   async events(): Promise<HealthEvent[]> {
     const lines = (await this.#host.run('cat /root/events.ndjson; echo')).split('\n');
     // The last line is empty, or the subscriber is still writing it.
-    return lines.slice(0, -1).map((line) => JSON.parse(line));
+    const records = lines.slice(0, -1).map((line) => JSON.parse(line));
+    // After each new connection, a notice tells the subscriber where it is in the log.
+    return records.filter((record) => !('Position' in record));
   }
 }
