@@ -13,14 +13,10 @@ import type { ConfigDifference } from './config/reload/config-diff.ts';
 import { startApi } from './start/api.ts';
 import { gossipLeave, startCluster, startRetryJoin } from './start/cluster.ts';
 import { type AgentContext, type AgentOptions, agentContext } from './start/context.ts';
+import { startEnrolledTasks } from './start/enrolled-host.ts';
 import { openLocal, startChecks } from './start/local.ts';
 import { makeReloader } from './start/reload.ts';
-import {
-  announceRetirement,
-  connectToServers,
-  type ServerConnection,
-  startRenewal,
-} from './start/server-connection.ts';
+import { announceRetirement, connectToServers, type ServerConnection } from './start/server-connection.ts';
 import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
 
@@ -95,6 +91,6 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   watches.configure(current.config.watches);
   startChecks(context, local);
   startRetryJoin(context, cluster);
-  startRenewal(context, parts);
+  startEnrolledTasks(context, parts);
   return agent;
 }

@@ -11,6 +11,7 @@ import type { Logger } from '../proto/logger.ts';
 import type { Entry, ServerId } from '../proto/raft.ts';
 import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
 import { isReachable } from '../proto/schema/member-report.ts';
+import type { PortTester } from '../proto/schema/rpc/liveness.ts';
 import { KeyWrites, serverWaitMs } from '../proto/slices/key-writes.ts';
 import { startTask } from '../proto/tasks.ts';
 import { formatAddress, parseAddress } from '../proto/text/address.ts';
@@ -72,6 +73,8 @@ export interface ServerPorts {
   readonly request?: HttpRequester;
   /** Default: this server enrolls no hosts. */
   readonly authority?: Authority | undefined;
+  /** See the RPC method `node.testPorts`. Default: it fails. */
+  readonly testPorts?: PortTester;
   /** Runs the function at the end of this turn of the event loop, like `setImmediate`. */
   defer(run: () => void): void;
   /** Called when the server cannot continue: the agent should log the error and stop. */
@@ -92,6 +95,9 @@ const noNotifications: NotifyPorts = {
 };
 
 const noRequests: HttpRequester = () => Promise.reject(new Error('there is no HTTP client'));
+
+const noPortTests: PortTester = () =>
+  Promise.reject(new ExpectedError('BAD_REQUEST', 'this server cannot test ports'));
 
 /** Key of the cluster identity in `meta.json`. */
 const identityKey = 'clusterIdentity';
@@ -130,6 +136,7 @@ export class Server {
       clock,
       random: ports.random,
       authority: ports.authority ?? null,
+      testPorts: ports.testPorts ?? noPortTests,
       leader,
       keyWrites: new KeyWrites(clock, serverWaitMs),
       consensus,
@@ -174,7 +181,7 @@ export class Server {
 
   /** '' while this server is in no cluster. */
   get clusterId(): string {
-    return this.#clusterIdentity()?.clusterId ?? '';
+    return this.clusterIdentity()?.clusterId ?? '';
   }
 
   /** Null while this server is in no cluster. */
@@ -207,7 +214,7 @@ export class Server {
       );
     }
     this.#address = await this.#transport.start();
-    const identity = this.#clusterIdentity();
+    const identity = this.clusterIdentity();
     if (identity !== null) await this.#enter(identity);
     this.#stopGossip = this.#ports.gossip.onChange(({ member }) => {
       if (member.server !== null) this.#followAddresses();
@@ -274,7 +281,7 @@ export class Server {
       logger,
       address: () => this.address,
       hasTriedToJoin,
-      clusterIdentity: () => this.#clusterIdentity(),
+      clusterIdentity: () => this.clusterIdentity(),
       store: (identity) => this.#store(identity),
       rpc,
     });
@@ -302,11 +309,12 @@ export class Server {
       node: name,
       kind: 'server',
       clusterId: this.clusterId,
-      formerly: this.#clusterIdentity()?.formerly ?? [],
+      formerly: this.clusterIdentity()?.formerly ?? [],
     };
   }
 
-  #clusterIdentity(): ClusterIdentity | null {
+  /** Null while this server is in no cluster. */
+  clusterIdentity(): ClusterIdentity | null {
     return (this.#ports.folder.meta[identityKey] as ClusterIdentity | undefined) ?? null;
   }
 

@@ -30,8 +30,8 @@ export async function watchRotation(
       await print(`  ${stripControlChars(Reason)}`);
     printedReason = Reason;
     if (State === 'done') {
-      await print(`All members use ${stripControlChars(rotation.To)} and have no other key.`);
-      await print('Set it as "encrypt" in the configuration of new agents.');
+      await print(`All running members use ${stripControlChars(rotation.To)} and have no other key.`);
+      if (Reason !== '') await print(stripControlChars(Reason));
     }
     if (State !== 'running') return rotation;
     await wait(pollMs);

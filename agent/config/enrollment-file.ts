@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import { ExpectedError } from '../../proto/errors.ts';
 import { isRecord } from '../../proto/type-guards.ts';
-import { enrollmentFiles } from '../enrollment/files.ts';
+import { enrollmentFileName, enrollmentFiles } from '../enrollment/files.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { loadConfig, readTree } from './load.ts';
 import { formatProblem, type Problem, Problems } from './problems.ts';
@@ -15,7 +15,6 @@ import { type AgentFlags, flagLayer, flagsIn } from './sources/flags.ts';
 import { mergeLayers } from './sources/merge.ts';
 import { formatPlace, fromPlain, type SourceObject, toPlain, valueAt } from './sources/source-tree.ts';
 
-export const enrollmentFileName = 'enrollment.yaml';
 const ttlPath = ['enrollment', 'certificate_ttl'];
 const defaultDataDir = '/var/lib/rollcall';
 

@@ -4,7 +4,8 @@ import { messageOf } from '../../proto/errors.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
 import type { AgentConfig, HttpsConfig } from '../config/agent-config.ts';
 import { readCertificates } from '../config/sources/certificate-files.ts';
-import { enrollAgain, usedPart, validityOf } from '../enrollment/renewal.ts';
+import { enrollAgain, type HostSetup, setupOf } from '../enrollment/advice.ts';
+import { usedPart, validityOf } from '../enrollment/renewal.ts';
 import { critical, passing, type Result, skipped, warning } from './finding.ts';
 
 const dayMs = 86_400_000;
@@ -16,7 +17,7 @@ export async function examineCertificates(config: AgentConfig): Promise<readonly
   const unverified = unverifiedServers(config);
   const results = [
     ...(unverified === null ? [] : [warning(unverified.message, unverified.advice)]),
-    ...(tls === null ? [] : await examineFiles(tls, true, config.enrollment !== null)),
+    ...(tls === null ? [] : await examineFiles(tls, true, config.enrollment && setupOf(config))),
     // The CA of HTTPS verifies clients. A public CA may have signed the certificate.
     ...(https === null ? [] : await examineFiles(https, false)),
   ];
@@ -25,10 +26,14 @@ export async function examineCertificates(config: AgentConfig): Promise<readonly
   return distinct.length === 0 ? [skipped('TLS is not configured.')] : distinct;
 }
 
-async function examineFiles(files: HttpsConfig, needsCa: boolean, isEnrolled = false): Promise<Result[]> {
+async function examineFiles(
+  files: HttpsConfig,
+  needsCa: boolean,
+  enrolled: HostSetup | null = null,
+): Promise<Result[]> {
   const read = await readCertificates(files).catch(messageOf);
   if (typeof read === 'string')
-    return [critical(`${read}.`, isEnrolled ? `If the clock is right, ${enrollAgain}.` : replace)];
+    return [critical(`${read}.`, enrolled ? `If the clock is right, ${enrollAgain(enrolled)}.` : replace)];
   const [chain, authorities] = [parseAll(read.cert), parseAll(read.ca)];
   const caName = files.caFile || files.caPath;
   const issuer = authorities.find((ca) =>
@@ -37,7 +42,7 @@ async function examineFiles(files: HttpsConfig, needsCa: boolean, isEnrolled = f
   const [own] = chain;
   const ca = issuer ?? authorities[0];
   return [
-    ...(own === undefined ? [] : [(isEnrolled ? renewal : validity)(files.certFile, own)]),
+    ...(own === undefined ? [] : [(enrolled ? renewal : validity)(files.certFile, own)]),
     ...(ca === undefined ? [] : [validity(caName, ca)]),
     ...(needsCa && own && ca && !issuer
       ? [critical(`${files.certFile} is not signed by ${caName}.`, replace)]

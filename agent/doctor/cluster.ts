@@ -1,11 +1,14 @@
 /** What only a running agent can examine: its servers, its clock and the keys of all members. */
+import type { Admission } from '../../proto/enrollment/exchange.ts';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
+import { type Lockout, needsRepair } from '../enrollment/ask-to-rejoin.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
+import { joinCluster } from '../gossip-runtime/retry-join.ts';
 import { leaderClock } from '../server-client/clock-offset.ts';
 import { otherDatacenterReason } from '../server-client/known-servers.ts';
 import { critical, passing, type Result, skipped, warning } from './finding.ts';
@@ -17,17 +20,33 @@ export interface RunningAgent {
   /** Why the last connection to a server, or the last update of the catalog, has failed; '' if it has not. */
   readonly connectionError: string;
   readonly syncError: string;
+  /** The secret of the agent's token; undefined without access control. */
+  readonly token: string | undefined;
+  /** Source addresses of this agent's gossip that members have reported, and that are not the advertised one. */
+  readonly seenAddresses: readonly string[];
+  /** See `askToRejoin`. Null unless the host is enrolled. */
+  readonly askToRejoin: (() => Promise<Admission | Lockout>) | null;
 }
 
 const timeoutMs = 3_000;
 const offsetWarningMs = 1_000;
 const offsetCriticalMs = 30_000;
 
-export async function examineServers({
+/** On an enrolled host, `askToRejoin` knows the cause better than the errors of gossip and RPC do. */
+export async function examineServers(agent: RunningAgent): Promise<Result[]> {
+  const [results, reply] = await Promise.all([examineConnection(agent), agent.askToRejoin?.()]);
+  if (reply?.outcome !== 'lockedOut') return results;
+  if (needsRepair(reply)) return [critical(reply.message, reply.advice)];
+  if (results[0]!.Status !== 'critical' || reply.cause === 'unavailable') return results;
+  return [critical(`${reply.message} Changes of this host are not recorded now.`, reply.advice)];
+}
+
+async function examineConnection({
   rpc,
   gossip,
   connectionError,
   syncError,
+  askToRejoin,
 }: RunningAgent): Promise<Result[]> {
   const servers = gossip.members().filter((member) => serverAddressFromTags(member) !== null);
   const failed = joinNames(servers.filter(({ state }) => state === 'failed').map(({ name }) => name));
@@ -35,7 +54,7 @@ export async function examineServers({
   const status = await rpc.call('status', {}, { timeoutMs }).catch(messageOf);
   if (typeof status === 'string') {
     const reason = otherDatacenterReason(gossip, gossip.self().tags.dc ?? '') || connectionError || status;
-    const advice = servers.length === 0 ? 'Set retry_join to the address of a server.' : restart;
+    const advice = servers.length > 0 ? restart : askToRejoin === null ? joinCluster : '';
     return [critical(`No server responds: ${reason}.`, advice)];
   }
   if (!status.leaderName) {

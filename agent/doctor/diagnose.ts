@@ -1,14 +1,19 @@
 /** `rollcall doctor`. A running agent examines itself, because only its process has its user, limits and keys. */
 import { messageOf } from '../../proto/errors.ts';
+import { formatAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import { loadKeyring } from '../gossip-runtime/keyring-file.ts';
+import { loadKeyring, ringOf } from '../gossip-runtime/keyring-file.ts';
+import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
 import { RealDisk } from '../host/disk.ts';
+import { lockOwner } from '../host/folder-lock.ts';
 import { examineCertificates } from './certificates.ts';
 import { examineClock, examineHeartbeat, examineKeys, examineServers, type RunningAgent } from './cluster.ts';
 import { examineDns, resolveJoinAddresses } from './dns.ts';
+import { askWithFiles, examineAdmission } from './enrollment.ts';
 import { type Diagnosis, type Finding, type Result, skipped, warning } from './finding.ts';
 import { examineNetwork } from './network.ts';
 import { examinePorts } from './ports.ts';
+import { examineReachability } from './reachability.ts';
 import { examineDescriptors, examineDisk } from './resources.ts';
 import { examineRights } from './rights.ts';
 
@@ -18,14 +23,41 @@ const subjectTimeoutMs = 25_000;
 /** Examines this host and its connections. `agent` is null outside of an agent. Never rejects. */
 export async function diagnose(config: AgentConfig, agent: RunningAgent | null): Promise<Diagnosis> {
   const joins = resolveJoinAddresses(config);
-  const network = async () => {
-    const keys = agent?.gossip.ring() ?? (await savedKeys(config));
-    return examineNetwork(config, keys, agent?.gossip.members() ?? [], await joins);
+  // A running agent has asked the servers itself, and has their keys.
+  const reply = agent === null && config.enrollment !== null ? askWithFiles(config) : null;
+  const admission = reply?.then(
+    (answer) => (answer.outcome === 'admitted' ? answer : null),
+    () => null,
+  );
+  const currentKeys = async () => {
+    const ofServers = (await admission)?.gossipKeys;
+    return agent?.gossip.ring().keys ?? (ofServers ? ringOf(ofServers).keys : await savedKeys(config));
   };
+  const network = async () =>
+    examineNetwork(config, await currentKeys(), agent?.gossip.members() ?? [], await joins);
+  const reachability = async () => [
+    await examineReachability({
+      config,
+      keys: await currentKeys(),
+      token: agent === null ? config.aclTokens.agent : agent.token,
+      servers:
+        agent === null
+          ? ((await admission)?.servers.map(({ rpc }) => rpc) ?? [])
+          : otherServers(config, agent),
+      isAgentRunning:
+        agent !== null || (config.dataDir !== null && (await lockOwner(config.dataDir)) !== null),
+      seenAddresses: agent?.seenAddresses ?? [],
+    }),
+  ];
+  const ports = agent === null ? examinePorts(config) : null;
   const subjects = {
-    ...(agent === null ? { ports: examinePorts(config) } : { servers: examineServers(agent) }),
+    ...(ports && { ports }),
+    ...(agent && { servers: examineServers(agent) }),
+    ...(reply && { servers: reply.then((answer) => [examineAdmission(config, answer)]) }),
     dns: joins.then(examineDns),
     network: network(),
+    // Both listen on the ports of the agent.
+    reachability: Promise.resolve(ports).then(reachability),
     clock: agent === null ? Promise.resolve([skipped('Needs a running agent.')]) : examineClock(agent),
     keys: examineKeys(config, agent),
     certificates: examineCertificates(config),
@@ -36,6 +68,14 @@ export async function diagnose(config: AgentConfig, agent: RunningAgent | null):
   };
   const findings = await Promise.all(Object.entries(subjects).map(([name, work]) => findingsOf(name, work)));
   return { Node: config.nodeName, Findings: findings.flat() };
+}
+
+/** RPC addresses. Those that are failed in gossip are included, because gossip is wrong about them if it cannot reach this host. */
+function otherServers({ nodeName }: AgentConfig, { gossip }: RunningAgent): string[] {
+  return gossip.members().flatMap((member) => {
+    const server = member.name === nodeName || member.state === 'left' ? null : serverAddressFromTags(member);
+    return server === null ? [] : [formatAddress(server.rpc)];
+  });
 }
 
 async function savedKeys({ dataDir, keepsKeyring, encrypt }: AgentConfig): Promise<readonly Uint8Array[]> {

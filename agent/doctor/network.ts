@@ -16,12 +16,15 @@ const targetsMax = 32;
 const sameKey =
   'Set encrypt to the key of the cluster. An existing data_dir/local/gossip.keyring overrides it.';
 
+const keyOfServers =
+  'An enrolled host gets the current key from its servers by itself. If this lasts, run `rollcall doctor` on both hosts: the finding about the servers says why.';
+
 /** Message, which the names of the members follow, and advice. */
 const faults = {
   refused: ['Nothing listens on the gossip port of', 'Start the agent there, or correct the address.'],
   unreachable: [
     'Neither TCP nor UDP reaches',
-    'Check that the host is up, and open this port for TCP and UDP.',
+    'Check that the host is up, and open this port for TCP and UDP. Hosts behind NAT are not supported yet.',
   ],
   'no-ack': [
     'The port is open, but pings get no response from',
@@ -68,9 +71,10 @@ export async function examineNetwork(
       .map(({ name, gossip, rpc = gossip }) => `${name} (${formatAddress(kind === 'rpc' ? rpc : gossip)})`);
     // In a large fleet, some host is always down.
     const isMinor = good > 0 && (kind === 'refused' || kind === 'unreachable');
+    const help = advice === sameKey && config.enrollment !== null ? keyOfServers : advice;
     return names.length === 0
       ? []
-      : [(isMinor ? warning : critical)(`${message} ${joinNames(names)}.`, advice)];
+      : [(isMinor ? warning : critical)(`${message} ${joinNames(names)}.`, help)];
   });
   const sample = all.length > tested.length ? ` ${all.length - tested.length} more were not tested.` : '';
   const summary = `TCP and UDP (${packetBytesDefault} bytes) reach ${good} of ${tested.length} members.${sample}`;

@@ -14,6 +14,8 @@ import { codeOf } from './finding.ts';
 export interface PingOptions extends DecryptOptions {
   /** The address that gossip binds; a firewall may accept only this one. */
   readonly localHost: string;
+  /** Only the member with this name answers. Default: any member at the address. */
+  readonly name?: string;
 }
 
 export type TcpResult =
@@ -28,13 +30,12 @@ export type TcpResult =
 const timeoutMs = 3_000;
 /** A single lost packet is no finding. */
 const resendMs = 500;
-/** A ping without a name is for any member at the address. */
-const ping = { ...memberlistStructs.ping.zero, seqNo: 1 };
+const pingOf = ({ name = '' }: PingOptions) => ({ ...memberlistStructs.ping.zero, seqNo: 1, node: name });
 
 /** Whether an ack arrives. The packet is padded to about `bytes`. */
 export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Promise<boolean> {
   const encode = (sourceNode: string) =>
-    encodePacket([encodeMessage({ ...ping, sourceNode })], {
+    encodePacket([encodeMessage({ ...pingOf(options), sourceNode })], {
       label: options.label,
       crc: false,
       compress: false,
@@ -64,7 +65,12 @@ export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Pr
 export function pingTcp(to: Endpoint, options: PingOptions): Promise<TcpResult> {
   return connectTcp(to, async (socket) => {
     socket.write(
-      encodeStream(ping, { sender: 'client', label: options.label, compress: false, seal: sealOf(options) }),
+      encodeStream(pingOf(options), {
+        sender: 'client',
+        label: options.label,
+        compress: false,
+        seal: sealOf(options),
+      }),
     );
     const decoder = new StreamDecoder('server', options);
     for await (const chunk of socket) {
@@ -102,6 +108,6 @@ function sourceOf({ host }: Endpoint, { localHost }: PingOptions): string {
   return isIPv6(host) ? '::' : '0.0.0.0';
 }
 
-function sealOf({ keys: [key] }: DecryptOptions): Seal | null {
+export function sealOf({ keys: [key] }: DecryptOptions): Seal | null {
   return key === undefined ? null : { key, nonce: randomBytes(nonceBytes) };
 }

@@ -1,6 +1,15 @@
-/** The files of an enrolled host in its data directory. */
+/** The files of an enrolled host in its data directory and in its configuration directory. */
 import { join } from 'node:path';
+import type { Role } from '../../proto/enrollment/join-token.ts';
 import { enrollmentFolder } from '../../proto/store/data-dir.ts';
+
+/** These three are in the configuration directory. */
+export const enrollmentFileName = 'enrollment.yaml';
+export const adminTokenNames: Readonly<Record<Role, string>> = {
+  server: 'operator.token',
+  client: 'admin.token',
+};
+export const recoveryTokenName = 'recovery.token';
 
 export type EnrollmentFiles = ReturnType<typeof filesIn>;
 
@@ -20,6 +29,8 @@ export function filesIn(directory: string) {
     agentToken: join(directory, 'agent.token'),
     dnsToken: join(directory, 'dns.token'),
     recoveryToken: join(directory, 'recovery.token'),
+    /** The RPC addresses of the servers; see `server-list.ts`. */
+    servers: join(directory, 'servers'),
     /** Only on the first server. */
     init: join(directory, 'init.json'),
   };

@@ -9,6 +9,7 @@ import { messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
+import { enrollAgain } from './advice.ts';
 
 /** Certificates are valid from this long before they are signed, so that a renewal does not lock out hosts whose clock is slow. */
 export const backdateMs = 24 * 3_600_000;
@@ -19,7 +20,16 @@ export interface Validity {
   readonly untilMs: number;
 }
 
+/** The certificate of the CA, and the certificate and the private key of this host, as PEM. */
+export interface Credentials {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
+
 export interface OwnCertificate {
+  /** Those that new connections use. */
+  credentials(): Credentials;
   /** Of the certificate that new connections use. */
   validity(): Validity;
   /** Resolves with a new certificate as PEM. Null on a client agent, which asks a server. */
@@ -31,14 +41,11 @@ export interface OwnCertificate {
 export interface RenewalPorts {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly certificate: OwnCertificate;
+  readonly certificate: Omit<OwnCertificate, 'credentials'>;
   askServer(): Promise<string>;
   /** `problem` null: there is none. */
   report(problem: string | null, severity?: 'warning' | 'critical'): void;
 }
-
-export const enrollAgain =
-  'run `rollcall join-token create` on a server, and `rollcall enroll TOKEN` on this host';
 
 const intervalMsMax = 60_000;
 /** A host that was off for long has no connection at its first attempts. */
@@ -48,6 +55,11 @@ const firstRetryMs = 3_000;
 export function validityOf(pem: string): Validity {
   const { validFrom, validTo } = new X509Certificate(pem);
   return { fromMs: Date.parse(validFrom), untilMs: Date.parse(validTo) };
+}
+
+/** The node that a certificate from enrollment is for. */
+export function nodeOf(pem: string): string {
+  return String(new X509Certificate(pem).toLegacyObject().subject.CN);
 }
 
 /** 0 when it is signed, 1 at its end. */
@@ -103,7 +115,10 @@ function reportFailure(
   const validity = certificate.validity();
   const used = usedPart(validity, clock.wallMs());
   const end = new Date(validity.untilMs).toISOString();
-  const advice = used >= 1 && certificate.sign === null ? ` If the clock is right, ${enrollAgain}.` : '';
+  const advice =
+    used >= 1 && certificate.sign === null
+      ? ` If the clock is right, ${enrollAgain({ role: 'client' })}.`
+      : '';
   const text = `The certificate of this host ${used >= 1 ? 'expired' : 'expires'} at ${end} and cannot be renewed: ${reason}.${advice}`;
   if (isFirst) logger.warn(text);
   if (used >= 1 / 2) report(text, used >= 9 / 10 ? 'critical' : 'warning');

@@ -30,6 +30,8 @@ export interface GossipThreadMessagesPorts {
   readonly logger: Logger;
   readonly checks: AgentChecks;
   readonly hasAccessControl: boolean;
+  /** What to do when two agents have this node name. */
+  readonly nameAdvice: string;
   record(draft: JournalDraft): void;
   /** A running agent with another node id has the name of this node: the agent must stop. */
   onNameTaken(message: string): void;
@@ -45,12 +47,12 @@ export class GossipThreadMessages {
   }
 
   receive(message: GossipThreadMessage): void {
-    const { logger, checks, hasAccessControl } = this.#ports;
+    const { logger, checks, hasAccessControl, nameAdvice } = this.#ports;
     switch (message.kind) {
       case 'name-taken': {
         const { name, address, id } = message.other;
         this.#ports.onNameTaken(
-          `the node name ${name} is in use by another agent at ${address} (node id ${id || 'unknown'}): choose another node_name, or stop that agent`,
+          `the node name ${name} is in use by another agent at ${address} (node id ${id || 'unknown'}): ${nameAdvice}`,
         );
         return;
       }
@@ -65,7 +67,7 @@ export class GossipThreadMessages {
         const severity = hasAccessControl ? 'warning' : 'critical';
         checks.report(
           'nameConflict',
-          `an agent at ${address} also uses the node name ${name}, so its host is not monitored: give it another node_name`,
+          `an agent at ${address} also uses the node name ${name}, so its host is not monitored: ${nameAdvice}`,
           severity,
         );
         return;

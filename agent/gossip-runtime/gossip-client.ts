@@ -25,9 +25,9 @@ import {
   deserializeError,
   type FromThread,
   type GossipCalls,
-  type GossipKeys,
   type GossipSettings,
   type GossipThreadMessage,
+  type KeyringCopy,
   type ThreadChannel,
   type ToThread,
 } from './thread-messages.ts';
@@ -55,7 +55,9 @@ export interface GossipMembership extends Membership {
   /** See `Gossip.probe`. */
   probe(name: string): Promise<void>;
   /** The current keyring, the primary key first. */
-  ring(): GossipKeys;
+  ring(): KeyringCopy;
+  /** Replaces the keyring of this agent only, and stores it. `keys` are base64, the primary key first. Rejects with BAD_REQUEST. */
+  replaceKeyring(keys: readonly string[], version: number): Promise<void>;
   /** Runs a key operation on all members. `key` is base64; '' to list the keys. */
   keys(operation: KeyOperation, key: string): Promise<KeyReport>;
 }
@@ -80,6 +82,7 @@ export async function startGossip(options: GossipStart, inProcess?: InProcess): 
     profile: options.profile ?? 'lan',
     config: options.config ?? {},
     keys: options.keys ?? [],
+    isEnrolled: options.isEnrolled ?? false,
     label: options.label ?? '',
     // As in Consul, addresses without a port use the port of this agent.
     defaultPort: options.defaultPort ?? (options.bind.port || 8301),
@@ -164,7 +167,7 @@ class GossipClient implements GossipMembership {
   readonly #messageListeners = new Set<(message: GossipThreadMessage) => void>();
   readonly #queryListeners = new Set<QueryListener>();
   readonly #suspectListeners = new Set<(member: Member) => void>();
-  #ring: GossipKeys;
+  #ring: KeyringCopy;
   #coordinates: Promise<ReadonlyMap<string, Coordinate>> | null = null;
   #calls = 0;
   #stopping: Promise<void> | null = null;
@@ -205,7 +208,7 @@ class GossipClient implements GossipMembership {
     return this.#members.get(this.#selfName)!;
   }
 
-  ring(): GossipKeys {
+  ring(): KeyringCopy {
     return this.#ring;
   }
 
@@ -263,6 +266,10 @@ class GossipClient implements GossipMembership {
 
   keys(operation: KeyOperation, key: string): Promise<KeyReport> {
     return this.#call('keys', { operation, key });
+  }
+
+  async replaceKeyring(keys: readonly string[], version: number): Promise<void> {
+    await this.#call('replaceKeyring', { keys, version });
   }
 
   coordinates(): Promise<ReadonlyMap<string, Coordinate>> {

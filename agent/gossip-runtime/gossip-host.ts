@@ -15,13 +15,14 @@ import type { JoinResult } from '../gossip/membership.ts';
 import type { ClockTimes, SnapshotContent } from '../gossip/serf/snapshot.ts';
 import { RealDisk } from '../host/disk.ts';
 import { FallbackDisk } from '../host/fallback-disk.ts';
-import { withPortAdvice } from './join-advice.ts';
-import { loadKeyring, saveKeyring } from './keyring-file.ts';
+import { withJoinAdvice } from './join-advice.ts';
+import { loadKeyring, ringOf, saveKeyring } from './keyring-file.ts';
 import { SerfSnapshotFile } from './serf-snapshot-file.ts';
 import {
   type FromThread,
   type GossipCalls,
   type GossipSettings,
+  type KeyringCopy,
   serializeError,
   type ThreadChannel,
   type ToThread,
@@ -126,7 +127,7 @@ export class GossipHost {
       throw error;
     }
     host.#gossip.start();
-    channel.post({ ready: { local: transport.local, self: host.#gossip.self(), ring: [...keyring.keys] } });
+    channel.post({ ready: { local: transport.local, self: host.#gossip.self(), ring: copyOf(keyring) } });
     if (opened !== null) host.#rejoin(opened.content);
     return host;
   }
@@ -163,6 +164,11 @@ export class GossipHost {
     keys: async ({ operation, key }) => {
       const raw = operation === 'list' ? new Uint8Array(0) : keyFromBase64(key);
       return await new Promise((resolve) => this.#gossip.keys(operation, raw, resolve));
+    },
+    replaceKeyring: async ({ keys, version }) => {
+      this.#parts.keyring.replaceWith(ringOf(keys, version));
+      this.#onKeysChanged();
+      return null;
     },
     coordinates: async () => this.#gossip.coordinates(),
     stats: async () => ({ ...this.#gossip.stats(), ...transportStats(this.#parts) }),
@@ -208,8 +214,7 @@ export class GossipHost {
         if (event.stallMs >= stallReportMs) channel.post({ message: event });
         break;
       case 'keys-changed':
-        channel.post({ ring: [...this.#parts.keyring.keys] });
-        this.#saveKeys();
+        this.#onKeysChanged();
         break;
       default:
         channel.post({ message: event });
@@ -240,7 +245,7 @@ export class GossipHost {
       const message = failure ?? results[0] ?? 'the name has no address';
       failures.push({
         address,
-        message: own[0] === undefined ? message : withPortAdvice(message, own[0].port),
+        message: own[0] === undefined ? message : withJoinAdvice(message, own[0].port, this.#parts.settings),
       });
     }
     return { joined: addresses.length - failures.length, failures };
@@ -274,8 +279,9 @@ export class GossipHost {
     }
   }
 
-  #saveKeys(): void {
+  #onKeysChanged(): void {
     const { ports, keyring, channel, settings } = this.#parts;
+    channel.post({ ring: copyOf(keyring) });
     const path = settings.keyringPath;
     if (path === null) return;
     this.#saving = this.#saving
@@ -294,6 +300,10 @@ export class GossipHost {
     await this.#saving;
     await this.#parts.transport.close();
   }
+}
+
+function copyOf({ keys, version }: Keyring): KeyringCopy {
+  return { keys: [...keys], version };
 }
 
 function hostPorts(): GossipHostPorts {

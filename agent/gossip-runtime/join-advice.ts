@@ -1,4 +1,4 @@
-/** Joining a port that is not for gossip is a common mistake: an agent listens on several. */
+/** Adds advice to the error of a join. The common mistakes are another gossip key, and a port that is not for gossip. */
 
 /** Default ports of rollcall and Consul. */
 const otherPorts: Readonly<Record<number, string>> = {
@@ -12,7 +12,9 @@ const otherPorts: Readonly<Record<number, string>> = {
 const foreign = /^(?:invalid response|connection closed without a response)/;
 
 /** `message` says why the member at this port could not be joined. */
-export function withPortAdvice(message: string, port: number): string {
+export function withJoinAdvice(message: string, port: number, { isEnrolled = false } = {}): string {
+  if (message.endsWith('another gossip key'))
+    return isEnrolled ? message : `${message}: use the same \`encrypt\` on both`;
   const other = otherPorts[port];
   if (other !== undefined) {
     return `${message}; port ${port} is usually that ${other}: join the gossip port, 8301 by default`;

@@ -4,14 +4,15 @@
  *     install the new key → use it as primary key → remove the other keys
  *
  * The next step follows from the keyrings of the members. So an interrupted rotation can be resumed at any point, and an abort is a
- * rotation back to the old key. The rotation waits for members that do not respond, and for failed members, which would return
- * without the new key.
+ * rotation back to the old key. The rotation waits for members that do not respond, and for failed members that would return
+ * without the new key. Enrolled hosts get it from the servers when they return (`agent/enrollment/rejoin.ts`).
  */
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { keyFromBase64, keyToBase64 } from '../gossip/keyring.ts';
+import type { Member } from '../gossip/membership.ts';
 import type { KeyOperation } from '../gossip/serf/internal-queries.ts';
 import type { KeyReport } from '../gossip/serf/key-manager.ts';
 import type { StoredValue } from '../local/registrations.ts';
@@ -31,8 +32,11 @@ export interface KeyRotationPorts {
   readonly clock: Clock;
   readonly random: Random;
   keys(operation: KeyOperation, key: string): Promise<KeyReport>;
-  /** Members that failed and were not forced to leave. */
-  failedMembers(): readonly string[];
+  members(): ReadonlyArray<Pick<Member, 'name' | 'state' | 'tags'>>;
+  /** Whether the cluster was set up with `rollcall init`. */
+  readonly isEnrolled: boolean;
+  /** Never rejects. */
+  hasLeader(): Promise<boolean>;
   /** `null` when no rotation is running or interrupted. */
   readonly saved: StoredValue<SavedRotation | null>;
 }
@@ -44,7 +48,7 @@ export interface RotationStatus {
   readonly state: 'none' | 'running' | 'interrupted' | 'done';
   /** Null before the first step. */
   readonly step: RotationStep | null;
-  /** Why it waits or was interrupted; '' for no reason. */
+  /** Why it waits or was interrupted, or what is left to do after it; '' for no reason. */
   readonly reason: string;
   /** '' when there is none. */
   readonly to: string;
@@ -157,7 +161,7 @@ export class KeyRotation {
     if (signal.aborted)
       this.#status = { ...this.#status, state: 'interrupted', reason: 'the agent was stopped' };
     else {
-      this.#status = { ...this.#status, state: 'done', reason: '' };
+      this.#status = { ...this.#status, state: 'done', reason: this.#closingAdvice() };
       this.#ports.saved.write(null);
     }
   }
@@ -174,7 +178,8 @@ export class KeyRotation {
     const next = nextStep(Object.values(report.rings), to);
     const missing = missingResponses(report);
     if (missing === '' && next === null) return null;
-    const waitingFor = missing || (heldByAll || next!.operation === 'install' ? '' : this.#failedMembers());
+    const waitingFor =
+      missing || (heldByAll || next!.operation === 'install' ? '' : await this.#reasonToWait());
     this.#status = { ...this.#status, step: next?.operation ?? this.#status.step, reason: waitingFor };
     if (waitingFor !== '') return '';
     const problem = missingResponses(await this.#ports.keys(next!.operation, next!.key));
@@ -182,10 +187,38 @@ export class KeyRotation {
     return problem === '' ? `${next!.operation} ${next!.key}` : '';
   }
 
-  #failedMembers(): string {
-    const failed = this.#ports.failedMembers();
+  /** '' if the old key can be given up without locking out a failed member. */
+  async #reasonToWait(): Promise<string> {
+    const { members, isEnrolled, hasLeader } = this.#ports;
+    // A majority of the servers that returns with the old key would bring that key back.
+    if (isEnrolled && !(await hasLeader())) return 'waiting for a leader: start a majority of the servers';
+    const failed = members()
+      .filter((member) => member.state === 'failed' && !this.#fetchesKey(member))
+      .map(({ name }) => name);
     if (failed.length === 0) return '';
     return `waiting for failed members, which would return without the new key: ${joinNames(failed)} (use force-leave if they will not return)`;
+  }
+
+  /** Agents of Consul and Serf cannot enroll. */
+  #fetchesKey({ tags }: Pick<Member, 'tags'>): boolean {
+    return this.#ports.isEnrolled && tags.rc_gossip !== undefined;
+  }
+
+  /** What becomes of the members that have missed the rotation, and of new ones. */
+  #closingAdvice(): string {
+    const { members, isEnrolled } = this.#ports;
+    const absent = members().filter(({ state }) => state === 'failed' || state === 'left');
+    const namesOf = (fetchesKey: boolean) =>
+      joinNames(absent.filter((member) => this.#fetchesKey(member) === fetchesKey).map(({ name }) => name));
+    const [fetching, lockedOut] = [namesOf(true), namesOf(false)];
+    const sentences = [
+      fetching &&
+        `Not running: ${fetching}. Each gets the key from the servers when it returns, unless it was removed.`,
+      lockedOut &&
+        `Not running, and locked out: ${lockedOut}. Before you start one again, set the key as "encrypt" there and delete local/gossip.keyring in its data directory.`,
+      isEnrolled ? '' : 'Set it as "encrypt" in the configuration of new agents.',
+    ];
+    return sentences.filter(Boolean).join(' ');
   }
 
   #newKey(from: string): string {

@@ -1,4 +1,4 @@
-/** The gossip keyring on disk, with mode 0600: base64 keys, the primary key first, and a checksum. Serf's plain JSON list is read too. */
+/** The gossip keyring on disk, with mode 0600: base64 keys, the primary key first, their version and a checksum. Serf's plain JSON list is read too. */
 import { dirname } from 'node:path';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Disk } from '../../proto/host.ts';
@@ -19,24 +19,25 @@ export async function loadKeyring(
   const bytes = path === null ? undefined : await disk.readFile(path);
   // Without a configured key gossip is not encrypted, even if there is a file from earlier.
   if (bytes === undefined || path === null || configured.length === 0) return ringOf(configured);
-  return ringOf(parseRing(path, bytes));
+  return parseRing(path, bytes);
 }
 
 export async function saveKeyring(disk: Disk, path: string, keyring: Keyring): Promise<void> {
   await disk.makeFolder(dirname(path));
-  await writeJsonAtomically(disk, path, withChecksum({ keys: keyring.keys.map(keyToBase64) }), {
-    mode: 0o600,
-  });
+  const content = { keys: keyring.keys.map(keyToBase64), version: keyring.version };
+  await writeJsonAtomically(disk, path, withChecksum(content), { mode: 0o600 });
 }
 
-function ringOf(keys: readonly string[]): Keyring {
-  return new Keyring(keys.map(keyFromBase64));
+/** `keys` are base64. Throws BAD_REQUEST for an invalid key. */
+export function ringOf(keys: readonly string[], version = 0): Keyring {
+  return new Keyring(keys.map(keyFromBase64), version);
 }
 
-function parseRing(path: string, bytes: Uint8Array): readonly string[] {
+function parseRing(path: string, bytes: Uint8Array): Keyring {
   const parsed = tryParseJson(bytes);
-  const keys = verifiedContent(parsed)?.keys ?? parsed;
-  if (Array.isArray(keys) && keys.length > 0 && keys.every((key) => typeof key === 'string')) return keys;
+  const { keys = parsed, version } = verifiedContent(parsed) ?? {};
+  if (Array.isArray(keys) && keys.length > 0 && keys.every((key) => typeof key === 'string'))
+    return ringOf(keys, typeof version === 'number' ? version : 0);
   throw new ExpectedError(
     'BAD_REQUEST',
     `the gossip keyring ${path} is damaged: replace it with a JSON list of keys, or delete it to use the configured key`,

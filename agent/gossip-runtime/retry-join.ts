@@ -10,8 +10,10 @@ import type { AgentConfig } from '../config/agent-config.ts';
 import type { JoinResult } from '../gossip/membership.ts';
 
 const firstRetryMs = 1_000;
+/** An agent that has nothing to join says so this often. */
+const aloneLogMs = 10 * 60_000;
 
-type JoinConfig = Pick<AgentConfig, 'startJoin' | 'retryJoin' | 'retryIntervalMs'>;
+type JoinConfig = Pick<AgentConfig, 'startJoin' | 'retryJoin' | 'retryIntervalMs' | 'server'>;
 
 export interface RetryJoinGossip {
   join(addresses: readonly string[]): Promise<JoinResult>;
@@ -21,6 +23,10 @@ export interface RetryJoinGossip {
   noServerReason?(): string;
 }
 
+/** For an agent that has no address of a server. */
+export const joinCluster =
+  'Run `rollcall enroll TOKEN`, or `rollcall init` on the first server, and restart the agent. In a cluster that is set up by hand, set retry_join.';
+
 export class RetryJoin {
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -29,6 +35,7 @@ export class RetryJoin {
   readonly #stopping = new AbortController();
   #wasAlone = false;
   #hasTried = false;
+  #loggedAloneMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: { readonly clock: Clock; readonly logger: Logger; readonly config: JoinConfig }) {
     this.#clock = ports.clock;
@@ -79,8 +86,19 @@ export class RetryJoin {
     } else if (this.#config.retryJoin.length > 0) {
       this.#retryMs = Math.min(this.#config.retryIntervalMs, waitMs * 2);
       await this.#join(gossip, waitMs);
-    }
+    } else if (this.#hasTried) this.#logAlone();
     this.#hasTried = true;
+  }
+
+  /** A service that was started before `rollcall enroll` looks healthy to systemd. A server says itself what it waits for. */
+  #logAlone(): void {
+    const nowMs = this.#clock.nowMs();
+    if (this.#config.server || nowMs - this.#loggedAloneMs < aloneLogMs) return;
+    this.#loggedAloneMs = nowMs;
+    this.#wasAlone = true;
+    this.#logger.warn(
+      `this agent is alone: it knows no server, so nobody is told about its checks. ${joinCluster}`,
+    );
   }
 
   async #join(gossip: RetryJoinGossip, waitMs: number): Promise<void> {

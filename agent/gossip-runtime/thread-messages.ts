@@ -30,6 +30,8 @@ export interface GossipSettings {
   readonly config: Partial<GossipConfig>;
   /** Base64, the primary key first. Without keys gossip is not encrypted. */
   readonly keys: readonly string[];
+  /** An enrolled host gets its keys from the servers, so errors must not advise to set `encrypt`. */
+  readonly isEnrolled: boolean;
   /** memberlist's label, which separates clusters; '' for none. */
   readonly label: string;
   /** Port for addresses without one. */
@@ -51,6 +53,7 @@ export interface GossipCalls {
   probe: { params: { name: string }; result: null };
   query: { params: QueryRequest; result: QueryResult };
   keys: { params: { operation: KeyOperation; key: string }; result: KeyReport };
+  replaceKeyring: { params: { keys: readonly string[]; version: number }; result: null };
   coordinates: { params: Record<string, never>; result: ReadonlyMap<string, Coordinate> };
   stats: { params: Record<string, never>; result: Readonly<Record<string, number>> };
   stop: { params: Record<string, never>; result: null };
@@ -92,8 +95,14 @@ export type GossipThreadMessage =
 /** The current gossip keys, the primary key first; empty without encryption. */
 export type GossipKeys = readonly Uint8Array[];
 
+/** A copy of the keyring of the gossip thread; see `Keyring`. */
+export interface KeyringCopy {
+  readonly keys: GossipKeys;
+  readonly version: number;
+}
+
 export type FromThread =
-  | { readonly ready: { readonly local: Endpoint; readonly self: Member; readonly ring: GossipKeys } }
+  | { readonly ready: { readonly local: Endpoint; readonly self: Member; readonly ring: KeyringCopy } }
   | { readonly failed: WireError }
   | { readonly id: number; readonly result: unknown }
   | { readonly id: number; readonly error: WireError }
@@ -101,7 +110,7 @@ export type FromThread =
   | { readonly member: Member }
   | { readonly userEvent: UserEvent }
   /** The keyring has changed. */
-  | { readonly ring: GossipKeys }
+  | { readonly ring: KeyringCopy }
   | { readonly query: number; readonly name: string; readonly payload: Uint8Array; readonly from: string }
   | { readonly message: GossipThreadMessage };
 

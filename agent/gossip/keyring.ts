@@ -11,10 +11,31 @@ const keysMax = 16;
 
 export class Keyring {
   #keys: Uint8Array[] = [];
+  #version: number;
 
   /** Primary first. Throws BAD_REQUEST for a key that is not 16, 24 or 32 bytes long. */
-  constructor(keys: readonly Uint8Array[]) {
+  constructor(keys: readonly Uint8Array[], version = 0) {
     for (const key of keys) this.add(key);
+    this.#version = version;
+  }
+
+  /**
+   * Tells which of two members has the newer keys, for example when one of them was off during a rotation. It is the Lamport time
+   * of the last key operation, which is the same on all members that took part. 0 before the first operation.
+   */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Call this after each key operation, with the Lamport time of its query. */
+  noteOperation(ltime: number): void {
+    this.#version = Math.max(this.#version + 1, ltime);
+  }
+
+  /** Takes over the keys and the version of another keyring. */
+  replaceWith({ keys, version }: Keyring): void {
+    this.#keys = [...keys];
+    this.#version = version;
   }
 
   /** Primary key first. */

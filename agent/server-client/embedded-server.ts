@@ -9,6 +9,7 @@ import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
+import type { KeyringCopy } from '../gossip-runtime/thread-messages.ts';
 
 export interface ServerContext {
   readonly config: AgentConfig;
@@ -37,8 +38,8 @@ export interface ServerContext {
   confirmId(others: number, onWait: () => void): Promise<void>;
   /** Another server rejected this one because another process has its node id. */
   onIdInUse(): void;
-  /** Gossip keys that authenticate RPC connections, the primary key first. */
-  keys(): readonly Uint8Array[];
+  /** The gossip keys, which also authenticate RPC connections. */
+  keyring(): KeyringCopy;
 }
 
 /** Listens, before gossip announces the port. */

@@ -12,6 +12,7 @@ import type { ListenerOptions } from '../http/server.ts';
 import { listenError } from '../startup-errors.ts';
 import type { ClusterParts } from './cluster.ts';
 import type { AgentContext, AgentHost } from './context.ts';
+import { askServers } from './enrolled-host.ts';
 import type { LocalParts } from './local.ts';
 import type { ServerConnection } from './server-connection.ts';
 
@@ -45,7 +46,13 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     random,
     saved: local.store.value<SavedRotation | null>('key-rotation', { mode: 0o600 }),
     keys: (operation, key) => gossip.keys(operation, key),
-    failedMembers: () => gossip.members().flatMap(({ state, name }) => (state === 'failed' ? [name] : [])),
+    members: () => gossip.members(),
+    isEnrolled: config.enrollment !== null,
+    hasLeader: () =>
+      rpc.call('status', {}, { timeoutMs: 3_000 }).then(
+        ({ leaderName }) => Boolean(leaderName),
+        () => false,
+      ),
   });
   running.onStop(() => keyRotation.halt());
   const diagnose = sharePending(() => {
@@ -53,7 +60,15 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
       connectionError: pool?.status().lastFailure ?? '',
       syncError: sync.status().lastFailure,
     };
-    return diagnoseAgent(current.config, { clock, rpc, gossip, ...errors });
+    return diagnoseAgent(current.config, {
+      clock,
+      rpc,
+      gossip,
+      ...errors,
+      token: agentTokens?.current().agent,
+      seenAddresses: messages.observedAddresses().map(({ address }) => address),
+      askToRejoin: context.certificate === undefined ? null : () => askServers(context, parts),
+    });
   });
   return {
     acl,

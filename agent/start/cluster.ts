@@ -3,13 +3,14 @@
 import type { Handlers } from '../../proto/rpc/client.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
+import { nameConflictAdvice } from '../enrollment/advice.ts';
 import { GossipEvents } from '../gossip-events/gossip-events.ts';
 import { GossipThreadMessages } from '../gossip-events/gossip-messages.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import { loadKeyring } from '../gossip-runtime/keyring-file.ts';
 import { localTags } from '../gossip-runtime/member-tags.ts';
 import { RetryJoin } from '../gossip-runtime/retry-join.ts';
-import type { GossipKeys } from '../gossip-runtime/thread-messages.ts';
+import type { GossipKeys, KeyringCopy } from '../gossip-runtime/thread-messages.ts';
 import type { StoredValue } from '../local/registrations.ts';
 import { makeAgentRpcHandlers } from '../server-client/callbacks.ts';
 import type { EmbeddedServer, ListeningServer } from '../server-client/embedded-server.ts';
@@ -56,11 +57,12 @@ export async function startCluster(
     record: local.record.bind(local),
     checks: local.services.agentChecks,
     hasAccessControl,
+    nameAdvice: nameConflictAdvice(config),
     onNameTaken: (text) => onEnd(new NameTakenError(text)),
   });
   const keyringPath = keyringPathOf(context);
-  const rpcKeys = new RpcKeys((await loadKeyring(disk, keyringPath, context.keys)).keys);
-  const keys = () => rpcKeys.current();
+  const rpcKeys = new RpcKeys(await loadKeyring(disk, keyringPath, context.keys));
+  const keys = () => rpcKeys.current().keys;
   const savedServers = new SavedServers(local.store.value<readonly KnownServer[]>('servers'), datacenter);
   const token = () => agentTokens?.current().agent;
   const nodeId = new OwnNodeId({
@@ -102,7 +104,7 @@ export async function startCluster(
     clock,
     random,
     defer,
-    keys,
+    keyring: () => rpcKeys.current(),
     onBug,
     handlers,
     currentConfig: () => current.config,
@@ -152,16 +154,23 @@ export function startRetryJoin(
   { config, running }: AgentContext,
   { retryJoin, gossip, server }: ClusterParts,
 ): void {
-  const { nodeName, datacenter } = config;
+  const { datacenter } = config;
   running.onStop(() => retryJoin.stop());
   retryJoin.start({
     join: (addresses) => gossip.join(addresses),
-    hasServer: () =>
-      // Raft may find its peers without gossip, so a leader is enough only for a single server.
-      (server?.hasLeader() === true && server.raftStatus().num_peers === 0) ||
-      knownServers(gossip, datacenter).some(({ name }) => name !== nodeName),
+    hasServer: () => knowsServer(config, { gossip, server }),
     noServerReason: () => otherDatacenterReason(gossip, datacenter),
   });
+}
+
+/** Whether gossip knows another server that is alive, or this is the only server and the leader. */
+export function knowsServer(
+  { nodeName, datacenter }: AgentConfig,
+  { gossip, server }: Pick<ClusterParts, 'gossip' | 'server'>,
+): boolean {
+  if (knownServers(gossip, datacenter).some(({ name }) => name !== nodeName)) return true;
+  // Raft may find its peers without gossip, so a leader is enough only for a single server.
+  return server?.hasLeader() === true && server.raftStatus().num_peers === 0;
 }
 
 /** Returns a function that tells the other members, at most once, that this agent leaves. */
@@ -182,10 +191,10 @@ export function gossipLeave(
 
 /** Gossip keys also authenticate RPC connections. Before gossip runs, these are the keys on disk. */
 class RpcKeys {
-  readonly #saved: GossipKeys;
+  readonly #saved: KeyringCopy;
   #gossip: GossipMembership | null = null;
 
-  constructor(saved: GossipKeys) {
+  constructor(saved: KeyringCopy) {
     this.#saved = saved;
   }
 
@@ -193,7 +202,7 @@ class RpcKeys {
     this.#gossip = gossip;
   }
 
-  current(): GossipKeys {
+  current(): KeyringCopy {
     return this.#gossip?.ring() ?? this.#saved;
   }
 }
@@ -222,6 +231,7 @@ function gossipOptions(
       reconnectTimeoutMs: config.reconnectTimeoutMs,
       ...(config.gossipCrashDetection ? {} : { tcpPingDelayMs: 0 }),
     },
+    isEnrolled: config.enrollment !== null,
     label: config.gossipLabel,
     keys,
     snapshotPath: config.dataDir === null ? null : `${folder.part('local')}/gossip.snapshot`,

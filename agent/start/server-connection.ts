@@ -2,9 +2,7 @@
 
 import { isExpected } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
-import { startTask } from '../../proto/tasks.ts';
 import { AccessControl } from '../acl/access-control.ts';
-import { keepRenewed, type RenewalPorts } from '../enrollment/renewal.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
 import { ObservationReporter } from '../server-client/observation-reporter.ts';
@@ -105,24 +103,6 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
           tokens: () => agentTokens.current(),
         });
   return { rpc, acl, pool, sync, reportLeave };
-}
-
-/** On an enrolled host, keeps its certificate valid. */
-export function startRenewal(
-  { certificate, host: { clock }, identity: { node }, logger, running }: AgentContext,
-  { local, rpc }: LocalParts & ServerConnection,
-): void {
-  if (certificate === undefined) return;
-  const ports: RenewalPorts = {
-    clock,
-    logger,
-    certificate,
-    askServer: async () => (await rpc.call('enrollment.renew', { node }, { timeoutMs: 3_000 })).certificate,
-    report: (problem, severity) => local.services.agentChecks.report('certificate', problem, severity),
-  };
-  const stop = startTask((signal) => keepRenewed(ports, signal));
-  // A call may wait for a server. The file is replaced atomically, so the agent need not wait for it.
-  running.onStop(() => void stop());
 }
 
 /** Tells the servers not to expect this node back. The agent can also leave while they do not answer. */

@@ -8,6 +8,9 @@
  *
  * The host first reads only the greeting, and compares the CA in it with the fingerprint in its token. Then
  * `node:tls` verifies further connections with that CA, and only such a connection gets the request with the secret.
+ *
+ * An enrolled host uses the same exchange to rejoin the cluster, for example after it was off during a key rotation. It then shows
+ * the certificate that the CA has signed, and sends a `RejoinRequest` instead of a secret.
  */
 import { ExpectedError } from '../errors.ts';
 import type { ByteStream } from '../rpc/byte-stream.ts';
@@ -22,6 +25,14 @@ export interface Greeting {
   readonly datacenter: string;
   /** Unix milliseconds. */
   readonly nowMs: number;
+  /** The IP address from which the server has received this connection. Behind NAT it is not an address of the host. */
+  readonly seenAddress: string;
+}
+
+/** Where a server listens, each as `HOST:PORT`. */
+export interface ServerAddresses {
+  readonly gossip: string;
+  readonly rpc: string;
 }
 
 export interface Grant {
@@ -33,18 +44,56 @@ export interface Grant {
   readonly certificateTtlMs: number;
   /** The primary key, in base64. */
   readonly gossipKey: string;
-  /** Gossip addresses of the other servers, `HOST:PORT`. */
-  readonly join: readonly string[];
+  /** Without the enrolling host itself. */
+  readonly servers: readonly ServerAddresses[];
 }
 
 export type Refusal =
   /** `isEnrolled`: this key is enrolled under this name, and only the token is unusable. */
   | { readonly outcome: 'refused'; readonly message: string; readonly isEnrolled: boolean }
+  /** The token is valid, but this key is enrolled under the name `node`. Usually the host is a copy of that node. */
+  | { readonly outcome: 'keyInUse'; readonly node: string }
   /** The token is valid, but the key is that of a removed node. */
   | { readonly outcome: 'keyRevoked' };
 
 /** `unavailable`: the host may or may not be enrolled now, and should repeat the request. */
 export type Answer = Grant | Refusal | { readonly outcome: 'unavailable'; readonly message: string };
+
+export interface RejoinRequest {
+  readonly rejoin: true;
+  /** From the data directory of the host; '' if it has never reached a server. */
+  readonly clusterId: string;
+}
+
+/** What a host needs to rejoin. */
+export interface Admission {
+  readonly outcome: 'admitted';
+  /** Node name of the server that answers. */
+  readonly server: string;
+  /** Whether that server has a leader. Without one, the server itself may have missed a key rotation. */
+  readonly hasLeader: boolean;
+  /** In base64, the primary key first. */
+  readonly gossipKeys: readonly string[];
+  /** The higher of two versions belongs to the newer keys. */
+  readonly keyringVersion: number;
+  /** Without the asking host itself. */
+  readonly servers: readonly ServerAddresses[];
+  /** The gossip address of the running member that has the name of the asking host; null if there is none. */
+  readonly memberAddress: string | null;
+}
+
+/**
+ *     removed             the node was removed, so its certificate is revoked
+ *     notEnrolled         the servers have no record of this key, for example after they were restored from an older backup
+ *     invalidCertificate  by the clock of the server, the certificate has expired or is not valid yet; or another CA has signed it
+ *     otherCluster        the server has the same CA, but belongs to another cluster than the data directory of the host
+ */
+export type RejoinRefusal = 'removed' | 'notEnrolled' | 'invalidCertificate' | 'otherCluster';
+
+export type RejoinAnswer =
+  | Admission
+  | { readonly outcome: RejoinRefusal }
+  | { readonly outcome: 'unavailable'; readonly message: string };
 
 const lineBytesMax = 16_384;
 

@@ -18,6 +18,10 @@ export interface PeerCertificate {
   /** SubjectPublicKeyInfo in base64. */
   readonly publicKey: string;
   readonly isP256: boolean;
+  /** Whether our CA has signed the certificate, and the certificate is valid at this time. */
+  readonly isVerified: boolean;
+  /** Whether the certificate is verified and is one for servers. */
+  readonly isServer: boolean;
   /** The node name in a certificate from enrollment; null in any other. */
   readonly enrolledAs: string | null;
 }

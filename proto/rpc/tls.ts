@@ -50,13 +50,15 @@ export function serverNameOf(datacenter: string, domain = 'rollcall'): string {
 export const enrolledUnit = 'enrolled node';
 
 /** Parses the certificate at the first call. */
-function certificateOf(socket: net.Socket): () => PeerCertificate | null {
+function certificateOf(socket: net.Socket, isServer: boolean): () => PeerCertificate | null {
   const { raw, subject } = (socket instanceof tls.TLSSocket && socket.getPeerCertificate()) || {};
+  const isVerified = socket instanceof tls.TLSSocket && socket.authorized;
   let parsed: PeerCertificate | undefined;
   return () => {
     if (raw === undefined) return null;
     try {
-      parsed ??= describeCertificate(raw, subject?.OU === enrolledUnit ? String(subject.CN) : null);
+      const enrolledAs = subject?.OU === enrolledUnit ? String(subject.CN) : null;
+      parsed ??= { ...describeKey(raw), isVerified, isServer, enrolledAs };
     } catch {
       // Node.js cannot export every kind of key. No enrolled host has such a key.
       return null;
@@ -65,12 +67,11 @@ function certificateOf(socket: net.Socket): () => PeerCertificate | null {
   };
 }
 
-function describeCertificate(raw: Buffer, enrolledAs: string | null): PeerCertificate {
+function describeKey(raw: Buffer): Pick<PeerCertificate, 'publicKey' | 'isP256'> {
   const { publicKey } = new X509Certificate(raw);
   return {
     publicKey: publicKey.export({ type: 'spki', format: 'der' }).toString('base64'),
     isP256: publicKey.asymmetricKeyDetails?.namedCurve === 'prime256v1',
-    enrolledAs,
   };
 }
 
@@ -99,7 +100,7 @@ export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
       // While a cluster moves to TLS, other servers still call without a certificate.
       return !(direction === 'incoming' ? rules.verifyIncoming : rules.verifyOutgoing);
     };
-    return new SocketStream(socket, mayBeServer, certificateOf(socket));
+    return new SocketStream(socket, mayBeServer, certificateOf(socket, isVerified));
   };
   return {
     async dial(to, signal) {
@@ -110,12 +111,11 @@ export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
     },
     listen(at, onStream, onRejected = () => {}, onEnrollment) {
       const onSocket = (socket: net.Socket) => onStream(streamOf(socket, 'incoming'));
-      const listener = new TlsListener(
-        onSocket,
-        onRejected,
-        onEnrollment &&
-          ((socket) => onEnrollment(new SocketStream(socket, () => false, certificateOf(socket)))),
-      );
+      const onEnrollmentSocket = (socket: net.Socket) => {
+        const certificate = certificateOf(socket, hasServerCertificate(socket, material()));
+        onEnrollment?.(new SocketStream(socket, () => false, certificate));
+      };
+      const listener = new TlsListener(onSocket, onRejected, onEnrollment && onEnrollmentSocket);
       return listenTcp(at, (socket) => {
         const rules = material();
         if (rules === null) onSocket(socket);

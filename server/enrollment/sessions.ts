@@ -1,4 +1,4 @@
-/** Answers hosts that enroll; see `proto/enrollment/exchange.ts`. A caller without a valid token causes no write and no signature. */
+/** Answers hosts that enroll or rejoin; see `proto/enrollment/exchange.ts`. A caller without a valid token causes no write and no signature. */
 import { hashSecret } from '../../proto/acl/secret.ts';
 import {
   type Answer,
@@ -11,29 +11,17 @@ import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
-import type { ParamsOf, Rpc } from '../../proto/rpc.ts';
-import { isReachable } from '../../proto/schema/member-report.ts';
-import { enrollmentRequest } from '../../proto/schema/rpc/enrollment.ts';
-import { formatAddress } from '../../proto/text/address.ts';
+import type { ParamsOf } from '../../proto/rpc.ts';
+import { enrollmentRequest, rejoinRequest } from '../../proto/schema/rpc/enrollment.ts';
 import { refusalOf } from '../fsm/enrollment-rules.ts';
-import type { State } from '../fsm/state.ts';
-import type { GossipView } from '../gossip-view.ts';
 import type { Authority } from './authority.ts';
 import { Refusals } from './refusals.ts';
+import { answerRejoin, otherServers, type RejoinPorts } from './rejoin.ts';
 
-export interface EnrollmentSessionsPorts {
+export interface EnrollmentSessionsPorts extends RejoinPorts {
   readonly authority: Authority;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly gossip: Pick<GossipView, 'members'>;
-  /** Whether the Raft configuration has this node id. Any member can announce that it is a server. */
-  isServer(nodeId: string): boolean;
-  /** Of this server; null outside of a cluster. */
-  state(): Readonly<State> | null;
-  /** The methods of this server. */
-  rpc(): Pick<Rpc, 'call'>;
-  /** Gossip keys, the primary key first. */
-  keys(): readonly Uint8Array[];
   onBug(error: unknown, where: string): void;
 }
 
@@ -63,10 +51,19 @@ export class EnrollmentSessions {
     const timer = clock.after(requestTimeoutMs, () => stream.destroy());
     try {
       const { ca, datacenter } = authority;
-      sendMessage(stream, { ca, datacenter, nowMs: clock.wallMs() } satisfies Greeting);
+      sendMessage(stream, {
+        ca,
+        datacenter,
+        nowMs: clock.wallMs(),
+        seenAddress: stream.remote.host,
+      } satisfies Greeting);
       const request = await readMessage(stream);
       timer.cancel();
-      sendMessage(stream, await this.#answer(request, stream));
+      const rejoin = rejoinRequest.safeParse(request).data;
+      const answer = rejoin
+        ? answerRejoin(this.#ports, rejoin, stream.certificate?.() ?? null)
+        : this.#answer(request, stream);
+      sendMessage(stream, await answer);
       stream.end();
     } catch (error) {
       // Each host closes its first connections after the greeting.
@@ -97,7 +94,7 @@ export class EnrollmentSessions {
   }
 
   async #answer(message: unknown, stream: ByteStream): Promise<Answer> {
-    const { authority, logger, gossip, keys, isServer } = this.#ports;
+    const { authority, logger, keyring } = this.#ports;
     const request = enrollmentRequest.safeParse(message).data;
     const certificate = stream.certificate?.();
     if (request === undefined || certificate?.isP256 !== true) {
@@ -120,14 +117,13 @@ export class EnrollmentSessions {
       return { outcome: 'unavailable', message: error.message };
     }
     logger.info(`enrolled ${who} as a ${host.role}`);
-    const servers = gossip.members().filter((member) => isServer(member.id) && member.name !== host.node);
     return {
       outcome: 'granted',
       certificate: await authority.issue(host),
       caKey: host.role === 'server' ? authority.caKey : null,
       certificateTtlMs: authority.certificateTtlMs,
-      gossipKey: Buffer.from(keys()[0]!).toString('base64'),
-      join: servers.filter(isReachable).map(formatAddress).sort(),
+      gossipKey: Buffer.from(keyring().keys[0]!).toString('base64'),
+      servers: otherServers(this.#ports, host.node),
     };
   }
 }

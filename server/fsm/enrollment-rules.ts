@@ -1,5 +1,5 @@
 /** Decides whether a host may enroll. The leader asks before it writes, and the state machine again when it applies the command. */
-import type { Refusal } from '../../proto/enrollment/exchange.ts';
+import type { Refusal, RejoinRefusal } from '../../proto/enrollment/exchange.ts';
 import { joinTokenId } from '../../proto/enrollment/join-token.ts';
 import type { EnrollingHost, JoinTokenRow, ListedJoinToken } from '../../proto/schema/rpc/enrollment.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -39,11 +39,27 @@ export function refusalOf(state: State, applicant: Applicant, nowMs: number): Re
   const unusable = tokenProblem(state, applicant, nowMs);
   if (unusable !== null)
     return { outcome: 'refused', message: unusable, isEnrolled: isSameHost && row.role === host.role };
+  const owner = isSameHost ? undefined : nodeWithKey(state, host.publicKey);
+  if (owner !== undefined) return { outcome: 'keyInUse', node: owner };
   const message =
     (isSameHost ? roleProblem(row, host) : nameProblem(state, host)) ?? secretProblem(state, host);
   if (message !== null) return { outcome: 'refused', message, isEnrolled: false };
   // Last, because the host then deletes its secrets.
   return state.revokedKeys.has(host.publicKey) ? { outcome: 'keyRevoked' } : null;
+}
+
+/** Null if the node is enrolled with this key, so that its host may have the gossip keys. */
+export function rejoinRefusalOf(
+  { revokedKeys, enrolledNodes }: Readonly<EnrollmentState>,
+  { node, publicKey }: Pick<EnrollingHost, 'node' | 'publicKey'>,
+): RejoinRefusal | null {
+  if (revokedKeys.has(publicKey)) return 'removed';
+  return enrolledNodes.get(node)?.publicKey === publicKey ? null : 'notEnrolled';
+}
+
+function nodeWithKey({ enrolledNodes }: State, publicKey: string): string | undefined {
+  for (const row of enrolledNodes.values()) if (row.publicKey === publicKey) return row.node;
+  return undefined;
 }
 
 function tokenProblem(state: State, applicant: Applicant, nowMs: number): string | null {
@@ -70,13 +86,12 @@ function roleProblem({ node, role }: EnrollingHost, host: EnrollingHost): string
 }
 
 /** DNS ignores case, so names that differ only in it are the same. */
-function nameProblem(state: State, { node, publicKey }: EnrollingHost): string | null {
+function nameProblem(state: State, { node }: EnrollingHost): string | null {
   const isSame = (name: string) => name.toLowerCase() === node.toLowerCase();
   const taken = (name: string) =>
     `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave ${name}\` on a server first`;
   let hasRoom = state.enrolledNodes.size < enrolledNodesMax;
   for (const row of state.enrolledNodes.values()) {
-    if (row.publicKey === publicKey) return `this host is enrolled as ${row.node}: use --node ${row.node}`;
     if (isSame(row.node) && !row.isReplaceable) return taken(row.node);
     hasRoom ||= row.isReplaceable;
   }

@@ -1,53 +1,19 @@
 /** A server and a client agent that are set up with `rollcall init` and `rollcall enroll`. The tests build on each other. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { publicKeyOf } from '../../agent/cli/enrollment/own-certificate.ts';
 import { issueNodeCertificate } from '../../agent/cli/tls/x509.ts';
-import { ManagedProcess } from '../../examples/demo/process.ts';
-import { freePorts, program, until } from './agents.ts';
+import type { ManagedProcess } from '../../examples/demo/process.ts';
+import { until } from './agents.ts';
+import { EnrolledHosts } from './enrolled-hosts.ts';
 
 const dayMs = 86_400_000;
-const folder = mkdtempSync(join(tmpdir(), 'rollcall-e2e-'));
-const agents: ManagedProcess[] = [];
-
-async function hostOf(name: string) {
-  const ports = await freePorts();
-  const home = join(folder, name);
-  const env = { HOME: home, XDG_CONFIG_HOME: '', ROLLCALL_HTTP_ADDR: `127.0.0.1:${ports.http}` };
-  const portFlags = Object.entries(ports).flatMap(([kind, port]) => [`--${kind}-port`, `${port}`]);
-  return {
-    home,
-    ports,
-    flags: [
-      '--config',
-      `${home}/etc`,
-      '--data-dir',
-      `${home}/data`,
-      '--node',
-      name,
-      '--bind',
-      '127.0.0.1',
-      ...portFlags,
-    ],
-    read: (path: string) => readFileSync(join(home, path), 'utf8').trim(),
-    /** The exit code and the output. */
-    async run(...args: string[]) {
-      const command = new ManagedProcess(name, [program, ...args], env);
-      return `${await command.ended} ${command.lines.join('\n')}`;
-    },
-    start() {
-      agents.push(new ManagedProcess(name, [program, 'agent', '--config', `${home}/etc`]));
-      return agents.at(-1)!;
-    },
-  };
-}
-
-const [server, client] = [await hostOf('s1'), await hostOf('web-1')];
+const hosts = new EnrolledHosts();
+const [server, client] = [await hosts.add('s1'), await hosts.add('web-1')];
 let serverAgent: ManagedProcess;
 let clientAgent: ManagedProcess;
 let token = '';
@@ -83,10 +49,7 @@ beforeAll(async () => {
   clientAgent = client.start();
   await until('the client agent has a server', () => logOf(clientAgent)().includes('connected to server'));
 });
-afterAll(async () => {
-  await Promise.all(agents.map((agent) => agent.kill()));
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => hosts.stop());
 
 test('commands and DNS work without flags, and anonymous requests do not', async () => {
   expect(await client.run('reload')).toBe('0 Reloaded without changes.');
@@ -158,6 +121,6 @@ test('a server that was off beyond the end of its certificate signs a new one', 
 
 test('init on a stopped server says what to do if that server was removed', async () => {
   expect(await server.run('init', ...server.flags)).toContain('The agent is running');
-  await agents.at(-1)!.stop();
+  await server.agent!.stop();
   expect(await server.run('init', ...server.flags)).toMatch(/If it was removed .*`rollcall enroll TOKEN`/s);
 });

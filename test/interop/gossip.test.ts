@@ -59,7 +59,7 @@ const addressIn = async (serf: SerfProcess, name: string) =>
 
 const hasRing = (gossip: GossipMembership, expected: readonly string[]) =>
   until(`the ring ${expected}`, () => {
-    const ring = gossip.ring().map((key) => Buffer.from(key).toString('base64'));
+    const ring = gossip.ring().keys.map((key) => Buffer.from(key).toString('base64'));
     return ring.join() === expected.join();
   });
 

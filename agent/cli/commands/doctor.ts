@@ -5,6 +5,7 @@ import { loadConfigInChild } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { critical, type Diagnosis, type Finding, warning } from '../../doctor/finding.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
 import { HttpError, parseJson } from '../http-api.ts';
 import { adviceFor } from '../output/advice.ts';
 import { paintStatus } from '../output/colors.ts';
@@ -13,7 +14,8 @@ import { type Display, Exit, exitFailed, type Io, stripControlChars } from '../t
 import { requestOf, withAgentFlags } from './agent.ts';
 
 const help = `
-Without options, the running agent examines itself. For an agent that does not start, run this command as its user and with its options:
+Without options, the running agent examines itself. If the agent of an enrolled host does not answer, this command examines the host.
+For another agent that does not start, run this command as its user and with its options:
   rollcall doctor --config /etc/rollcall.d --data-dir /var/lib/rollcall
 The exit code is 1 if a finding is critical.`;
 
@@ -42,6 +44,12 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
     return parseJson(await api.put('/v1/agent/doctor'), api.base);
   } catch (error) {
     if (!(error instanceof Exit) || error.code !== exitFailed) throw error;
+    const configDir = error instanceof HttpError ? undefined : findEnrolledConfig(api.base, io);
+    // The agent of an enrolled host may not start at all, for example because the host was removed.
+    if (configDir !== undefined) {
+      const { Node, Findings } = await examineHost({ config: [configDir] });
+      return { Node, Findings: [{ Subject: 'agent', ...critical(error.message, '') }, ...Findings] };
+    }
     const local =
       'To examine this host without the agent, pass the options of the agent: rollcall doctor --config PATH --data-dir PATH';
     // An agent needs a server to verify any other token.
@@ -72,11 +80,13 @@ function formatDiagnosis({ Node, Findings }: Diagnosis, display: Display): strin
   return Findings.map((finding) => formatFinding(finding, display)).join('') + summary;
 }
 
-/** Unlike in a table, no text is cut. */
+/** Unlike in a table, no text is cut. A command in backticks stays on one line, so that it can be copied. */
 function formatFinding({ Status, Subject, Message, Advice }: Finding, { columns, colors }: Display): string {
   const [status, subject] = [stripControlChars(Status).padEnd(10), stripControlChars(Subject).padEnd(14)];
   const indent = ' '.repeat(status.length + subject.length);
   const texts = Advice === '' ? [Message] : [Message, `→ ${Advice}`];
-  const lines = texts.flatMap((text) => wrap(stripControlChars(text), columns - indent.length));
+  const lines = texts
+    .map(stripControlChars)
+    .flatMap((text) => wrap(text, columns - indent.length, text.match(/(?:`[^`]*`|\S)+/g) ?? []));
   return `${colors ? paintStatus(Status, status) : status}${subject}${lines.join(`\n${indent}`)}\n`;
 }

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import type { Grant } from '../../../proto/enrollment/exchange.ts';
+import type { Grant, Refusal, ServerAddresses } from '../../../proto/enrollment/exchange.ts';
 import {
   fingerprintOf,
   type JoinToken,
@@ -12,7 +12,14 @@ import {
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
+import { loadConfig } from '../../config/load.ts';
+import { examineReachability } from '../../doctor/reachability.ts';
+import { moveToNewCluster, otherNameAdvice } from '../../enrollment/advice.ts';
+import { askToRejoin } from '../../enrollment/ask-to-rejoin.ts';
 import { isDue, validityOf } from '../../enrollment/renewal.ts';
+import { formatServerList } from '../../enrollment/server-list.ts';
+import { keyFromBase64 } from '../../gossip/keyring.ts';
+import { lockOwner } from '../../host/folder-lock.ts';
 import { durationMs } from '../common-options.ts';
 import { type Cluster, findCluster, requestEnrollment } from '../enrollment/ask-servers.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
@@ -33,6 +40,15 @@ interface Attempt {
   readonly files: HostFiles;
   readonly clusterId: string;
   readonly waitMs: number;
+}
+
+interface Outcome {
+  /** Whether more has changed than the list of servers. */
+  readonly needsRestart: boolean;
+  /** A line for the output, or ''. */
+  readonly note: string;
+  readonly gossipKeys: readonly string[];
+  readonly servers: readonly ServerAddresses[];
 }
 
 const defaultWaitMs = 10_000;
@@ -61,16 +77,22 @@ export function command(io: Io): Command {
       const clusterId = await files.clusterId();
       await requireSameCluster(files, token);
       const attempt = { token, cluster, plan, files, clusterId, waitMs };
-      const note = await io.progress('Enrolling this host', () => files.locked(() => enroll(attempt)));
-      const who = `${plan.config.nodeName} is${files.hasChanged ? '' : ' already'} enrolled as a ${token.role}`;
+      const outcome = await io.progress('Enrolling this host', () => files.locked(() => enroll(attempt)));
+      const { needsRestart, note } = outcome;
+      const reachability = await io.progress('Testing whether the servers can reach this host', () =>
+        testReachability(attempt, outcome),
+      );
+      const who = `${plan.config.nodeName} is${needsRestart ? '' : ' already'} enrolled as a ${token.role}`;
+      const change = files.hasChanged ? 'Its list of servers was updated' : 'Nothing was changed';
       const paragraphs = [
-        files.hasChanged
+        needsRestart
           ? `${who}. Its configuration is ${configDir}/enrollment.yaml.\n`
-          : `${who}. Nothing was changed.\n${note}`,
-        await startAdvice(files, files.hasChanged),
+          : `${who}. ${change}.\n${note}`,
+        await startAdvice(files, needsRestart),
         await tokenAdvice(files, plan.config, token.role, io),
       ];
       await io.print(paragraphs.join('\n'));
+      if (reachability !== '') await io.printError(`\n${stripControlChars(reachability)}\n`);
     });
 }
 
@@ -108,13 +130,12 @@ function explainNoServer(error: unknown): never {
 async function requireSameCluster(files: HostFiles, { caFingerprint }: JoinToken): Promise<void> {
   const ca = await files.read(files.paths.ca);
   if (ca === null || attempted(() => fingerprintOf(ca) === caFingerprint) !== false) return;
-  const text = `this host belongs to another cluster than the join token: to move it, stop its agent and empty ${files.dataDir}`;
+  const text = `this host belongs to another cluster than the join token: to move it, ${moveToNewCluster(files)}`;
   throw new Exit(exitFailed, text);
 }
 
-/** Returns a line for the output, or ''. */
-async function enroll(attempt: Attempt): Promise<string> {
-  const { cluster, plan, files } = attempt;
+async function enroll(attempt: Attempt): Promise<Outcome> {
+  const { token, cluster, plan, files } = attempt;
   let answer = await ask(attempt);
   if (answer.outcome === 'keyRevoked') {
     await files.forgetSecrets();
@@ -122,20 +143,43 @@ async function enroll(attempt: Attempt): Promise<string> {
   }
   if (answer.outcome === 'granted') {
     await install(attempt, answer);
-    return '';
+    const certificateTtl =
+      token.role === 'server' && !plan.exists ? formatDuration(answer.certificateTtlMs) : undefined;
+    const needsRestart = files.hasChanged || plan.textWith({ join: undefined }) !== null;
+    await storeServers(attempt, answer.servers, certificateTtl);
+    return { needsRestart, note: '', gossipKeys: [answer.gossipKey], servers: answer.servers };
   }
-  const reason =
-    answer.outcome === 'refused'
-      ? stripControlChars(answer.message)
-      : 'the servers refuse the key of this host';
+  const reason = reasonOf(answer, attempt);
   const validity = await certificateValidity(files, cluster.ca);
   const isComplete = plan.exists && !files.hasChanged && validity !== null && validity.untilMs > Date.now();
   const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
   // Configuration management repeats the command long after the token has expired.
-  if (isEnrolled && isComplete)
-    return `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
+  if (isEnrolled && isComplete) {
+    const note = `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
+    const reply = await askWithOwnCertificate(attempt);
+    if (reply.outcome === 'lockedOut')
+      throw new Exit(exitFailed, stripControlChars(`${reply.message} ${reply.advice}`));
+    const needsRestart = plan.textWith({ join: undefined }) !== null;
+    await storeServers(attempt, reply.servers);
+    return { ...reply, needsRestart, note };
+  }
   if (!isEnrolled) await files.undo();
   throw new Exit(exitFailed, reason);
+}
+
+function reasonOf(refusal: Refusal, { token: { role }, plan, files }: Attempt): string {
+  if (refusal.outcome === 'refused') return stripControlChars(refusal.message);
+  if (refusal.outcome === 'keyRevoked') return 'the servers refuse the key of this host';
+  const owner = stripControlChars(refusal.node);
+  const setup = { configDir: files.configDir, dataDir: files.dataDir, role };
+  return `this host has the key of ${owner}, so it cannot enroll as ${plan.config.nodeName}. ${otherNameAdvice(owner, setup)}`;
+}
+
+async function askWithOwnCertificate({ token: { role }, cluster, plan, files, clusterId }: Attempt) {
+  const { configDir, dataDir, paths } = files;
+  const [cert, key] = [(await files.read(paths.certificate))!, (await files.read(paths.key))!];
+  const host = { ...cluster, configDir, dataDir, role, cert, key, node: plan.config.nodeName, clusterId };
+  return askToRejoin(cluster.servers, host);
 }
 
 async function ask({ token, cluster, plan, files, clusterId, waitMs }: Attempt) {
@@ -159,21 +203,52 @@ async function install({ token: { role }, cluster, plan, files }: Attempt, grant
   else await files.write(paths.caKey, grant.caKey);
   const formerRole: Role = role === 'server' ? 'client' : 'server';
   await files.remove(files.adminTokenPath(formerRole));
-  // The keyring of an earlier run replaces the configured key, and may be from before a rotation.
-  const keyringPath = join(files.dataDir, 'local', 'gossip.keyring');
-  const keyring = await files.read(keyringPath);
-  if (!keyring?.includes(JSON.stringify(grant.gossipKey))) {
-    await files.remove(keyringPath);
-    await files.write(paths.gossipKey, grant.gossipKey);
-  } else await files.readOrCreate(paths.gossipKey, () => grant.gossipKey);
+  // After a rotation the agent gets the new key from the servers, and keeps it in its own keyring.
+  await files.readOrCreate(paths.gossipKey, () => grant.gossipKey);
+  // That keyring replaces the configured key. Without a configuration it is from a cluster that was set up by hand.
+  if (!plan.exists) await files.remove(join(files.dataDir, 'local', 'gossip.keyring'));
   const validity = await certificateValidity(files, cluster.ca);
   const isCurrent = validity !== null && !isDue(validity, Date.now());
   if (!isCurrent) await files.write(paths.certificate, grant.certificate);
-  // The list of servers changes, but a host that works needs no restart for that.
-  const keepsJoin = plan.exists && !files.hasChanged;
-  const certificateTtl =
-    role === 'server' && !plan.exists ? formatDuration(grant.certificateTtlMs) : undefined;
-  await files.writeConfiguration(plan.textWith({ join: keepsJoin ? undefined : grant.join, certificateTtl }));
+}
+
+/** Writes the configuration last, so that no agent starts with a part of its files. A running agent finds the new list by itself. */
+async function storeServers(
+  { plan, files }: Attempt,
+  servers: readonly ServerAddresses[],
+  certificateTtl?: string,
+): Promise<void> {
+  const stored = (await files.read(files.paths.servers))?.split('\n') ?? [];
+  const addresses = servers.map(({ rpc }) => rpc);
+  // The agent writes this file too, in another order.
+  if (!addresses.every((address) => stored.includes(address)))
+    await files.write(files.paths.servers, formatServerList(addresses));
+  // The only server of a cluster has nobody to join, and keeps `bootstrap_expect`.
+  const join = servers.length === 0 && plan.exists ? undefined : servers.map(({ gossip }) => gossip);
+  await files.writeConfiguration(plan.textWith({ join, certificateTtl }));
+}
+
+/** A warning if other hosts cannot reach this one, or if that could not be tested; otherwise ''. */
+async function testReachability({ cluster, plan, files }: Attempt, outcome: Outcome): Promise<string> {
+  if (outcome.servers.length === 0) return '';
+  const { paths } = files;
+  const isAgentRunning = (await lockOwner(files.dataDir)) !== null;
+  const later =
+    'Run `rollcall doctor` when the agent has joined, to test whether other hosts can reach this one.';
+  // Such an agent holds the ports, and may have another key or address than the server would test.
+  if (isAgentRunning && files.hasChanged) return later;
+  // `plan.config` lacks the certificate files.
+  const { config } = await loadConfig({ paths: [files.configDir], flags: {} });
+  const { Status, Message, Advice } = await examineReachability({
+    config: config ?? plan.config,
+    keys: outcome.gossipKeys.map(keyFromBase64),
+    token: (await files.read(paths.agentToken)) ?? '',
+    servers: outcome.servers.map(({ rpc }) => rpc),
+    isAgentRunning,
+    seenAddresses: [cluster.seenAddress],
+  });
+  if (Status === 'passing') return '';
+  return Status === 'skipped' ? `${Message} ${later}` : `Warning: ${Message} ${Advice}`;
 }
 
 /** Null if the host has no certificate for its key. */

@@ -10,6 +10,7 @@ import type { AgentConfig } from '../../config/agent-config.ts';
 import type { LoadedConfig } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { signatureOf } from '../../config/sources/files.ts';
+import { nameConflictAdvice } from '../../enrollment/advice.ts';
 import type { OwnCertificate } from '../../enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../../logger.ts';
 import type { AgentHost } from '../../start/context.ts';
@@ -142,10 +143,11 @@ async function runOnce({
  */
 async function takeNewNodeId(
   folder: DataFolder,
-  { nodeName, nodeId }: AgentConfig,
+  config: AgentConfig,
   { data }: ExpectedError,
   logger: Logger,
 ): Promise<void> {
+  const { nodeName, nodeId } = config;
   const { node, address } = data as NodeIdHolder;
   const other = `the agent ${node} (${address})`;
   if (nodeId !== null) {
@@ -158,7 +160,7 @@ async function takeNewNodeId(
     copyOf,
   });
   if (node !== nodeName) return;
-  const text = `the node name ${nodeName} is in use by ${other}, from which this data directory was copied: choose another node_name`;
+  const text = `the node name ${nodeName} is in use by ${other}, from which this data directory was copied: ${nameConflictAdvice(config)}`;
   throw new Exit(exitFailed, text);
 }
 

@@ -2,18 +2,21 @@
 
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { Endpoint } from '../../../proto/host.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import { requireFreeSpace } from '../../../proto/store/free-space.ts';
 import { checkCertificate } from '../../../server/enrollment/authority.ts';
 import { EnrollmentSessions } from '../../../server/enrollment/sessions.ts';
 import type { NotifyPorts } from '../../../server/notify/notify-task.ts';
 import { RpcTransport } from '../../../server/rpc/transport.ts';
 import { Server } from '../../../server/server.ts';
+import { keyToBase64 } from '../../gossip/keyring.ts';
 import type { EmbeddedServer, ListeningServer, ServerContext } from '../../server-client/embedded-server.ts';
 import { listenError } from '../../startup-errors.ts';
 import { loadAuthority } from '../enrollment/authority.ts';
 import { DeferredGossipView } from './gossip-adapter.ts';
 
 const tickMs = 100;
+const loadPortTest = lazyImport(() => import('../../doctor/test-ports.ts'));
 
 /** The code of the receivers, with undici, is only loaded by servers that use it. */
 async function loadHost(context: ServerContext) {
@@ -48,6 +51,9 @@ export async function startServer(
   let onWait = () => {};
   const authority = config.enrollment === null ? undefined : await loadAuthority(config);
   const state = () => server.consensus?.fsm.state ?? null;
+  const keysText = () => context.keyring().keys.map(keyToBase64).join();
+  /** The gossip keys at the last time that this server had a leader. */
+  let keysUnderLeader = '';
   const enrollment =
     authority &&
     new EnrollmentSessions({
@@ -57,8 +63,12 @@ export async function startServer(
       gossip,
       isServer: (nodeId) => nodeId === server.id || state()?.servers.has(nodeId) === true,
       state,
+      name: identity.node,
+      cluster: () => server.clusterIdentity(),
+      hasLeader: () => hasLeader(server),
+      hadLeaderWithKeys: () => keysUnderLeader === keysText(),
       rpc: () => server.localRpc(),
-      keys: () => context.keys(),
+      keyring: () => context.keyring(),
       onBug: (error, where) => context.onBug(error, where),
     });
   const server: Server = new Server({
@@ -96,7 +106,7 @@ export async function startServer(
           enrollment,
           checkCertificate: (node, certificate) => checkCertificate(state(), node, certificate),
           agentHandlers: context.handlers,
-          keys: () => context.keys(),
+          keys: () => context.keyring().keys,
           onBug: (error, method) => context.onBug(error, method),
           onIdInUse: () => context.onIdInUse(),
         },
@@ -106,8 +116,17 @@ export async function startServer(
     },
     notify: { config: () => context.currentConfig().notify, makeReceiver, ping },
     request: async (request) => (await loadHost(context)).request(request),
+    testPorts: async (target) => (await loadPortTest()).testPorts(target, config, context.keyring().keys),
     defer: (run) => context.defer(run),
     onHalt: (error) => context.onHalt(error),
+  });
+  server.onCluster(({ raftNode }) => {
+    let hadLeader = hasLeader(server);
+    if (hadLeader) keysUnderLeader = keysText();
+    raftNode.onSoftState(({ leader }) => {
+      if (hadLeader || leader !== null) keysUnderLeader = keysText();
+      hadLeader = leader !== null;
+    });
   });
   const address = await transport!.start().catch((error: unknown) => {
     throw listenError('server RPC', 'ports.server', bind, error);
@@ -143,11 +162,15 @@ export async function startServer(
   };
 }
 
+function hasLeader({ consensus }: Server): boolean {
+  return (consensus?.raftNode.softState.leader ?? null) !== null;
+}
+
 function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
   return {
     rpc: server.localRpc(),
     address,
-    hasLeader: () => (server.consensus?.raftNode.softState.leader ?? null) !== null,
+    hasLeader: () => hasLeader(server),
     raftStatus: () => raftStatus(server),
     leave: () => server.leave(),
     reportExit: () => server.reportExit(),

@@ -4,10 +4,10 @@
  */
 
 import type { StreamNetwork } from '../../../proto/rpc/client.ts';
-import { serverNameOf, type TlsMaterial, tlsNetwork } from '../../../proto/rpc/tls.ts';
-import type { AgentConfig, HttpsConfig, TlsConfig } from '../../config/agent-config.ts';
+import { type TlsMaterial, tlsNetwork } from '../../../proto/rpc/tls.ts';
+import type { AgentConfig, HttpsConfig } from '../../config/agent-config.ts';
 import type { HttpsCertificates } from '../../config/https-certificates.ts';
-import { readCertificates } from '../../config/sources/certificate-files.ts';
+import { readCertificates, readTlsMaterial } from '../../config/sources/certificate-files.ts';
 
 export class TlsReloader {
   /** TCP, with TLS if the configuration has a `tls` block. */
@@ -30,17 +30,10 @@ export class TlsReloader {
 
   /** Rejects with BAD_REQUEST, which names the file and the problem, and changes nothing. */
   async use(config: Pick<AgentConfig, 'tls' | 'https' | 'datacenter'>): Promise<void> {
-    const material = config.tls === null ? null : await readMaterial(config.tls, config.datacenter);
+    const material = config.tls === null ? null : await readTlsMaterial(config.tls, config.datacenter);
     this.#https = config.https === null ? null : await readHttps(config.https);
     this.#material = material;
   }
-}
-
-async function readMaterial(tls: TlsConfig, datacenter: string): Promise<TlsMaterial> {
-  const { verifyIncoming, verifyOutgoing, verifyServerHostname, minVersion, ciphers, domain } = tls;
-  const serverNames = [serverNameOf(datacenter), serverNameOf(datacenter, domain)];
-  const rules = { verifyIncoming, verifyOutgoing, verifyServerHostname, serverNames, minVersion, ciphers };
-  return { ...(await readCertificates(tls)), ...rules };
 }
 
 async function readHttps(config: HttpsConfig): Promise<HttpsCertificates> {

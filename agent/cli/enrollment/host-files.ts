@@ -12,12 +12,16 @@ import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
 import { writeFileAtomically } from '../../../proto/store/atomic-file.ts';
 import { inspectDataDir } from '../../../proto/store/data-dir.ts';
 import { writeError } from '../../../proto/store/disk-errors.ts';
-import { enrollmentFileName } from '../../config/enrollment-file.ts';
 import { existingFolder } from '../../doctor/rights.ts';
-import { type EnrollmentFiles, enrollmentFiles } from '../../enrollment/files.ts';
+import {
+  adminTokenNames,
+  type EnrollmentFiles,
+  enrollmentFileName,
+  enrollmentFiles,
+  recoveryTokenName,
+} from '../../enrollment/files.ts';
 import { RealDisk } from '../../host/disk.ts';
 import { folderLock } from '../../host/folder-lock.ts';
-import { adminTokenNames, recoveryTokenName } from './local-tokens.ts';
 
 export interface HostSecrets {
   /** The private key, as PEM. */

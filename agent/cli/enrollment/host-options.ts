@@ -6,6 +6,7 @@ import type { Role } from '../../../proto/enrollment/join-token.ts';
 import { formatAddress, isUnspecified } from '../../../proto/text/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
+import { quoted } from '../../enrollment/advice.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
 import { withAgentFlags } from '../commands/agent.ts';
 import { defaultHttpAddress } from '../http-api.ts';
@@ -85,8 +86,4 @@ export async function tokenAdvice(
   const user = process.geteuid?.() === 0 ? 'root' : 'this user';
   const how = variables.length === 0 ? '.' : ` after:\n\n  export ${variables.join(' ')}`;
   return `${what} is in ${path}.\nCommands that ${user} runs on this host use it${how}\n`;
-}
-
-function quoted(word: string): string {
-  return /^[\w./:@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -2,34 +2,22 @@
  * The tokens that `rollcall init` and `rollcall enroll` leave in the configuration directory for the person who ran them, and how
  * commands find them. A token is sent only to the address of the agent that it was made for: any other agent could keep it.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { mkdir, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { Role } from '../../../proto/enrollment/join-token.ts';
+import { adminTokenNames, enrollmentFileName, recoveryTokenName } from '../../enrollment/files.ts';
 import { defaultHttpAddress } from '../http-api.ts';
 import type { Io } from '../terminal.ts';
 
 export const defaultConfigDir = '/etc/rollcall.d';
-
-export const adminTokenNames: Readonly<Record<Role, string>> = {
-  server: 'operator.token',
-  client: 'admin.token',
-};
-export const recoveryTokenName = 'recovery.token';
 
 /** `recovery` works only for the agent itself, but also while no server answers. */
 export type LocalToken = 'admin' | 'recovery';
 
 /** `base` is the URL of the agent. '' if there is no such token, or this user may not read it. */
 export function findLocalToken(kind: LocalToken, base: string, { env }: Pick<Io, 'env'>): string {
-  const folders = [
-    linkPath(base, env),
-    addressOf(base) === addressOf(defaultHttpAddress) ? defaultConfigDir : null,
-  ];
   const names = kind === 'recovery' ? [recoveryTokenName] : Object.values(adminTokenNames);
-  for (const path of folders.flatMap((folder) =>
-    folder === null ? [] : names.map((name) => join(folder, name)),
-  )) {
+  for (const path of configDirsOf(base, env).flatMap((folder) => names.map((name) => join(folder, name)))) {
     try {
       return readFileSync(path, 'utf8').trim();
     } catch {
@@ -37,6 +25,17 @@ export function findLocalToken(kind: LocalToken, base: string, { env }: Pick<Io,
     }
   }
   return '';
+}
+
+/** The configuration directory of the enrolled agent of this host that has the URL `base`; undefined if there is none. */
+export function findEnrolledConfig(base: string, { env }: Pick<Io, 'env'>): string | undefined {
+  const folder = configDirsOf(base, env).find((each) => existsSync(join(each, enrollmentFileName)));
+  return folder && realpathSync(folder);
+}
+
+function configDirsOf(base: string, env: Io['env']): string[] {
+  const isDefault = addressOf(base) === addressOf(defaultHttpAddress);
+  return [linkPath(base, env), isDefault ? defaultConfigDir : null].filter((folder) => folder !== null);
 }
 
 /** Makes `findLocalToken` find the tokens in `configDir`. Returns false if that is not possible, such as without a home directory. */

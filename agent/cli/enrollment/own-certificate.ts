@@ -5,7 +5,8 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { writeFileAtomically } from '../../../proto/store/atomic-file.ts';
 import { writeError } from '../../../proto/store/disk-errors.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
-import { enrollAgain, type OwnCertificate, validityOf } from '../../enrollment/renewal.ts';
+import { enrollAgain } from '../../enrollment/advice.ts';
+import { type OwnCertificate, validityOf } from '../../enrollment/renewal.ts';
 import { RealDisk } from '../../host/disk.ts';
 import type { TlsReloader } from '../daemon/tls-reloader.ts';
 
@@ -50,10 +51,14 @@ export async function openOwnCertificate(
     await store(await sign());
   else if (validity !== null && validity.untilMs <= Date.now()) {
     const [end, now] = [validity.untilMs, Date.now()].map((ms) => new Date(ms).toISOString());
-    const text = `the certificate of this host expired at ${end}, and its clock says ${now}: if the clock is right, ${enrollAgain}`;
+    const text = `the certificate of this host expired at ${end}, and its clock says ${now}: if the clock is right, ${enrollAgain({ role: 'client' })}`;
     throw new ExpectedError('BAD_REQUEST', text);
   }
   return {
+    credentials: () => {
+      const { ca, cert, key } = tls.material!;
+      return { ca, cert, key };
+    },
     validity: () => validityOf(tls.material!.cert),
     sign: config.server ? sign : null,
     async install(certificate) {

@@ -44,11 +44,11 @@ function start(text: string, widthMax: number): string {
   return kept;
 }
 
-/** Breaks one line at spaces. A longer word stays whole, so that a path can be copied. */
-export function wrap(text: string, widthMax: number): string[] {
+/** Breaks one line at spaces. A longer word stays whole, so that a path can be copied. `words` can keep more together. */
+export function wrap(text: string, widthMax: number, words = text.split(' ')): string[] {
   if (widthOf(text) <= widthMax) return [text];
   const lines: string[] = [];
-  for (const word of text.split(' ')) {
+  for (const word of words) {
     const last = lines.at(-1);
     if (last === undefined || widthOf(`${last} ${word}`) > widthMax) lines.push(word);
     else lines[lines.length - 1] = `${last} ${word}`;

@@ -3,7 +3,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
-import type { HttpsConfig } from '../agent-config.ts';
+import { serverNameOf, type TlsMaterial } from '../../../proto/rpc/tls.ts';
+import type { HttpsConfig, TlsConfig } from '../agent-config.ts';
 
 /** PEM texts; '' for files that are not configured. */
 export async function readCertificates(tls: HttpsConfig): Promise<{ ca: string; cert: string; key: string }> {
@@ -20,6 +21,14 @@ export async function readCertificates(tls: HttpsConfig): Promise<{ ca: string; 
     });
   }
   return { ca, cert, key };
+}
+
+/** What RPC needs for TLS. Rejects with BAD_REQUEST, which names the file and the problem. */
+export async function readTlsMaterial(tls: TlsConfig, datacenter: string): Promise<TlsMaterial> {
+  const { verifyIncoming, verifyOutgoing, verifyServerHostname, minVersion, ciphers, domain } = tls;
+  const serverNames = [serverNameOf(datacenter), serverNameOf(datacenter, domain)];
+  const rules = { verifyIncoming, verifyOutgoing, verifyServerHostname, serverNames, minVersion, ciphers };
+  return { ...(await readCertificates(tls)), ...rules };
 }
 
 /** All certificates in the files of a folder, concatenated. */

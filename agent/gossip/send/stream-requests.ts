@@ -110,7 +110,7 @@ function explainDecodeError(reason: DecodeErrorReason): string {
     case 'not-encrypted':
       return 'this agent encrypts gossip and the member does not: use the same `encrypt` on both';
     case 'wrong-key':
-      return 'the member uses another gossip key: use the same `encrypt` on both';
+      return 'the member uses another gossip key';
     default:
       return `invalid response (${reason})`;
   }

@@ -63,7 +63,7 @@ export class InternalQueries {
   #respondKeys(operation: KeyOperation, query: SerfQuery, respond: RespondToQuery): void {
     const request = decodeSerf(query.payload ?? new Uint8Array(0)).message;
     if (request?.type !== 'serf.keyRequest') return;
-    const error = this.#execute(operation, request.key);
+    const error = this.#execute(operation, request.key, query.ltime);
     this.#core.counters.add(error === '' ? 'key_requests' : 'key_requests_failed');
     const response: SerfKeyResponse = {
       type: 'serf.keyResponse',
@@ -76,7 +76,7 @@ export class InternalQueries {
   }
 
   /** Returns the error message, or ''. */
-  #execute(operation: KeyOperation, key: Uint8Array): string {
+  #execute(operation: KeyOperation, key: Uint8Array, ltime: number): string {
     const { keyring, onEvent } = this.#core;
     if (keyring.primary === null) return 'this agent does not encrypt gossip';
     try {
@@ -87,7 +87,9 @@ export class InternalQueries {
       if (isExpected(error)) return error.message;
       throw error;
     }
-    if (operation !== 'list') onEvent({ kind: 'keys-changed' });
+    if (operation === 'list') return '';
+    keyring.noteOperation(ltime);
+    onEvent({ kind: 'keys-changed' });
     return '';
   }
 

@@ -1,6 +1,6 @@
 /** Join tokens, the enrollment of hosts, and the renewal of their certificates. Servers store only hashes of secrets. */
 import { z } from 'zod';
-import type { Refusal } from '../../enrollment/exchange.ts';
+import type { Refusal, RejoinRefusal, RejoinRequest } from '../../enrollment/exchange.ts';
 import { roles } from '../../enrollment/join-token.ts';
 import { call, noParams } from './wire.ts';
 
@@ -75,6 +75,11 @@ export const enrollmentRequest = z.object({
 });
 export type EnrollmentRequest = z.infer<typeof enrollmentRequest>;
 
+export const rejoinRequest: z.ZodType<RejoinRequest> = z.object({
+  rejoin: z.literal(true),
+  clusterId: z.string().max(64),
+});
+
 /** What `rollcall init` leaves for the first start of the server. */
 export interface InitialEnrollment {
   readonly host: EnrollingHost;
@@ -96,6 +101,10 @@ export const enrollmentRpc = {
   'enrollment.enroll': call(
     z.object({ host: enrollingHost, joinSecretHash: secretHash, clusterId: z.string().max(64) }),
   ).returns<{ refusal: Refusal | null }>(),
+  /** From a server that a host has asked for the gossip keys: whether the node is still enrolled with this key. */
+  'enrollment.confirm': call(z.object({ node: nodeName, publicKey })).returns<{
+    refusal: RejoinRefusal | null;
+  }>(),
   /** A new certificate, as PEM, for the enrolled key of a client agent. Rejects with NOT_FOUND. */
   'enrollment.renew': call(z.object({ node: nodeName })).returns<{ certificate: string }>(),
 };

@@ -46,7 +46,34 @@ export interface NodeProbe {
   readonly leaderPeriods: readonly LeaderPeriod[];
 }
 
+const port = z.int().min(1).max(65_535);
+const portTarget = z.object({
+  /** The name in the gossip pings, so that another member at the same address does not answer them. */
+  name,
+  /** The advertised address of the host. */
+  host: z.union([z.ipv4(), z.ipv6()]),
+  gossipPort: port,
+  /** Null for a client agent. */
+  rpcPort: port.nullable(),
+});
+export type PortTarget = Readonly<z.infer<typeof portTarget>>;
+
+/** Which ports of a host answer a server. `rpc` is true for a client agent, which has no such port. */
+export interface OpenPorts {
+  readonly gossipTcp: boolean;
+  readonly gossipUdp: boolean;
+  readonly rpc: boolean;
+}
+
+/** Takes up to 3 s. Rejects with BUSY while too many tests run. */
+export type PortTester = (target: PortTarget) => Promise<OpenPorts>;
+
 export const livenessRpc = {
+  /**
+   * For `rollcall enroll` and `rollcall doctor` on the host of `node`: the server connects to the ports of that host. A host cannot
+   * find out by itself whether a firewall or NAT keeps others out. Rejects with BUSY while too many tests run.
+   */
+  'node.testPorts': call(z.object({ node: name, target: portTarget })).returns<OpenPorts>(),
   /** Resolves when the leader has the observations, and has written the past absences that the event log lacked. */
   'liveness.observe': call(z.object({ observations: z.array(observation).max(100) })).returns<Nothing>(),
   /** The leader asks a server what it knows about a node. Rejects with BUSY while too many pings are open. */

@@ -3,6 +3,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock, Random } from '../../../proto/host.ts';
 import type { ServerId } from '../../../proto/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../../proto/rpc.ts';
+import type { PortTester } from '../../../proto/schema/rpc/liveness.ts';
 import type { KeyWrites } from '../../../proto/slices/key-writes.ts';
 import type { JwtVerifier } from '../../acl/jwt-verifier.ts';
 import type { AclReset } from '../../acl/reset-file.ts';
@@ -51,6 +52,7 @@ export interface MethodContext {
   readonly aclReset: AclReset;
   /** Null unless this server was set up with `rollcall init` or `rollcall enroll`. */
   readonly authority: Authority | null;
+  readonly testPorts: PortTester;
   /** Aborted when this server stops. */
   readonly stopping: AbortSignal;
 }

@@ -9,7 +9,7 @@ import {
   listedHostsMax,
 } from '../../../proto/schema/rpc/enrollment.ts';
 import { type Authority, makeAccessorIds, requireInitialized } from '../../enrollment/authority.ts';
-import { isRepetition, joinTokenState, refusalOf } from '../../fsm/enrollment-rules.ts';
+import { isRepetition, joinTokenState, refusalOf, rejoinRefusalOf } from '../../fsm/enrollment-rules.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 
@@ -70,7 +70,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       const { state } = fsm;
       requireInitialized(state);
       const refusal = refusalOf(state, applicant, context.clock.wallMs());
-      if (refusal?.outcome === 'refused') return { refusal };
+      if (refusal !== null && refusal.outcome !== 'keyRevoked') return { refusal };
       const { host } = applicant;
       const formerly = host.role === 'client' ? (identity.formerly ?? []) : [];
       if (!['', identity.clusterId, ...formerly].includes(clusterId)) {
@@ -92,6 +92,14 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
         datacenter,
       });
       return { refusal: result.refusal };
+    },
+  },
+  'enrollment.confirm': {
+    access: 'servers',
+    ...leaderRead,
+    handle: (host, { consensus: { fsm } }) => {
+      requireInitialized(fsm.state);
+      return { refusal: rejoinRefusalOf(fsm.state, host) };
     },
   },
   // The certificate is of no use without the private key that the host has enrolled. Servers sign their own.

@@ -11,6 +11,12 @@ import { leaderTasksOf, type MethodContext } from './context.ts';
 const agentTimeoutMs = 1_000;
 
 export const livenessMethods = defineMethods(livenessRpc, {
+  'node.testPorts': {
+    access: ({ node }, { caller }) => caller.access().require('node:write', node),
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: ({ target }, { context }) => context.testPorts(target),
+  },
   'liveness.observe': {
     access: ({ observations }, { caller }) => requireOwnObservations(caller, observations),
     runsOn: 'leader',

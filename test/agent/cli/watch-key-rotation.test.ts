@@ -10,7 +10,7 @@ test('each step and reason is printed once, without control characters, until th
     { ...base, Step: 'install', Reason: 'no answer from \u001bb' },
     { ...base, Step: 'install', Reason: 'no answer from \u001bb' },
     { ...base, Step: 'remove' },
-    { ...base, State: 'done', Step: 'remove' },
+    { ...base, State: 'done', Step: 'remove', Reason: 'Not running: c.' },
   ];
   const lines: string[] = [];
   const waits: number[] = [];
@@ -24,8 +24,8 @@ test('each step and reason is printed once, without control characters, until th
     'Installing the new key on all members …',
     '  no answer from \u{fffd}b',
     'Removing the old keys …',
-    'All members use new and have no other key.',
-    'Set it as "encrypt" in the configuration of new agents.',
+    'All running members use new and have no other key.',
+    'Not running: c.',
   ]);
   expect(waits).toHaveLength(5);
 });

@@ -19,6 +19,7 @@ function harness(hasAccessControl = false) {
     checks: new AgentChecks(clock, state),
     hasAccessControl,
     record,
+    nameAdvice: 'choose another node_name',
     onNameTaken: (message) => void nameTaken.push(message),
   });
   return { clock, records, lines, nameTaken, state, messages };

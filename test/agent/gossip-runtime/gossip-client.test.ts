@@ -129,7 +129,8 @@ test('`ring` follows a key rotation, and a list has the keys of each member', as
   const one = await start('one', { keys: [old!] });
   const two = await start('two', { keys: [old!] });
   await two.join([addressOf(one)]);
-  const ring = (gossip: GossipMembership) => gossip.ring().map((key) => Buffer.from(key).toString('base64'));
+  const ring = (gossip: GossipMembership) =>
+    gossip.ring().keys.map((key) => Buffer.from(key).toString('base64'));
   expect(ring(two)).toEqual([old]);
   expect(await one.keys('install', young!)).toMatchObject({ members: 2, succeeded: 2, silent: [] });
   await one.keys('use', young!);

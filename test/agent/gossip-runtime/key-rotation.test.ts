@@ -8,11 +8,15 @@ import { SeededRandom } from '../../sim/machine/random.ts';
 const old = Buffer.alloc(32, 1).toString('base64');
 const target = Buffer.alloc(32, 2).toString('base64');
 
+const tagsOf = (name: string): Record<string, string> => (name === 'consul' ? {} : { rc_gossip: '1' });
+
 /** Members with their keyrings. */
 class Cluster {
   readonly rings = new Map<string, string[]>();
   readonly away = new Set<string>();
   readonly failed = new Set<string>();
+  readonly left = new Set<string>();
+  hasLeader = true;
   readonly operations: string[] = [];
   readonly clock = new VirtualClock();
   readonly stored: { value: SavedRotation | null | undefined } = { value: undefined };
@@ -24,12 +28,17 @@ class Cluster {
   }
 
   /** The `KeyRotation` of a new agent. */
-  agent(): KeyRotation {
+  agent(isEnrolled = false): KeyRotation {
     return new KeyRotation({
       clock: this.clock,
       random: new SeededRandom('keys'),
       keys: async (operation, key) => this.ask(operation, key),
-      failedMembers: () => [...this.failed],
+      members: () => [
+        ...[...this.failed].map((name) => ({ name, state: 'failed' as const, tags: tagsOf(name) })),
+        ...[...this.left].map((name) => ({ name, state: 'left' as const, tags: tagsOf(name) })),
+      ],
+      isEnrolled,
+      hasLeader: async () => this.hasLeader,
       saved: {
         read: () => this.stored.value,
         write: (value) => {
@@ -91,7 +100,11 @@ test('all members install the new key, then use it, then remove the old one', as
   expect(cluster.operations).toEqual(['install new', 'use new', 'remove old']);
   expect(cluster.allRings).toEqual([[to], [to], [to]]);
   expect(Buffer.from(to, 'base64')).toHaveLength(32);
-  expect(cluster.rotation.status()).toMatchObject({ state: 'done', to, reason: '' });
+  expect(cluster.rotation.status()).toMatchObject({
+    state: 'done',
+    to,
+    reason: 'Set it as "encrypt" in the configuration of new agents.',
+  });
   expect(cluster.stored.value).toBeNull();
 });
 
@@ -118,6 +131,36 @@ test('the rotation waits for a failed member until it returns or is forced to le
   await cluster.clock.settleFor(2_000);
   expect(cluster.operations).toEqual(['install new', 'install new', 'use new', 'remove old']);
   expect(cluster.allRings).toEqual([[target], [target], [target]]);
+});
+
+test('a member that was shut down is named, because it will be locked out', async () => {
+  const cluster = new Cluster(['a', 'b']);
+  cluster.left.add('c');
+  await cluster.rotation.start(target);
+  await cluster.clock.settleFor(0);
+  expect(cluster.rotation.status()).toMatchObject({
+    state: 'done',
+    reason: expect.stringContaining('locked out: c.'),
+  });
+});
+
+test('an enrolled cluster waits for a leader and for a failed agent of Consul, but not for an enrolled host', async () => {
+  const cluster = new Cluster(['a', 'b']);
+  cluster.rotation = cluster.agent(true);
+  cluster.hasLeader = false;
+  cluster.failed.add('web').add('consul');
+  await cluster.rotation.start(target);
+  await cluster.clock.settleFor(10_000);
+  expect(cluster.rotation.status().reason).toContain('waiting for a leader');
+  cluster.hasLeader = true;
+  await cluster.clock.settleFor(10_000);
+  expect(cluster.rotation.status().reason).toContain('without the new key: consul (');
+  cluster.failed.delete('consul');
+  await cluster.clock.settleFor(2_000);
+  expect(cluster.rotation.status()).toMatchObject({
+    state: 'done',
+    reason: expect.stringContaining('Not running: web.'),
+  });
 });
 
 test('a member that joins during the rotation gets the new key', async () => {

@@ -21,7 +21,7 @@ function harness(
   const retry = new RetryJoin({
     clock,
     logger: { debug: log, info: log, warn: log, error: log },
-    config: { startJoin, retryJoin, retryIntervalMs },
+    config: { startJoin, retryJoin, retryIntervalMs, server: false },
   });
   const start = () =>
     retry.start({
@@ -76,17 +76,21 @@ test('a successful join without a server is logged', async () => {
   expect(lines[0]).toBe('joined a:1, but found no server; retrying in 2 s');
 });
 
-test('without addresses nothing is tried', async () => {
-  const { clock, start, triedAtMs } = harness([]);
+test('without addresses nothing is tried, and the agent says every ten minutes that it is alone', async () => {
+  const { clock, start, triedAtMs, lines, cluster } = harness([]);
   start();
-  await clock.settleFor(60_000);
+  await clock.settleFor(15 * 60_000);
   expect(triedAtMs).toEqual([]);
+  expect(lines).toEqual(Array(2).fill(expect.stringContaining('this agent is alone')));
+  cluster.hasServer = true;
+  await clock.settleFor(15 * 60_000);
+  expect(lines.slice(2)).toEqual(['found a server']);
 });
 
 test('a reload changes addresses and interval', async () => {
   const { clock, retry, start, lines } = harness([]);
   start();
-  retry.configure({ startJoin: [], retryJoin: ['c:3'], retryIntervalMs: 1_000 });
+  retry.configure({ startJoin: [], retryJoin: ['c:3'], retryIntervalMs: 1_000, server: false });
   await clock.settleFor(2_500);
   expect(lines.length).toBeGreaterThan(0);
 });

@@ -135,7 +135,7 @@ describeWithPeers('doctor', ['ip', 'nsenter', 'prlimit', 'faketime', 'strace'], 
         advertise_addr: '10.99.1.2',
       });
       const first = host.run([...rollcall, 'agent', ...flags]);
-      await expectFindings(host, {}, /^critical servers: .*Set retry_join/);
+      await expectFindings(host, {}, /^critical servers: .*rollcall enroll TOKEN.*set retry_join/);
       first.kill('SIGKILL');
       await first;
       // As on a host that was down while a key was removed.

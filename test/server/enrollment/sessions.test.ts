@@ -37,7 +37,11 @@ function start() {
         } as never) as never;
       },
     }),
-    keys: () => [Buffer.alloc(32)],
+    name: 's1',
+    cluster: () => ({ clusterId: 'cluster' }),
+    hasLeader: () => true,
+    hadLeaderWithKeys: () => true,
+    keyring: () => ({ keys: [Buffer.alloc(32)], version: 0 }),
     onBug: (error) => expect.unreachable(String(error)),
   });
   async function enroll(node: string, secret: string, address = '10.0.0.1'): Promise<string> {
@@ -45,7 +49,7 @@ function start() {
     let answer = '';
     const stream: Partial<ByteStream> = {
       remote: { host: address, port: 1 },
-      certificate: () => ({ publicKey, isP256: true, enrolledAs: null }),
+      certificate: () => ({ publicKey, isP256: true, isVerified: false, isServer: false, enrolledAs: null }),
       receive: (events) => events.onData(Buffer.from(`${JSON.stringify({ host, secret, clusterId: '' })}\n`)),
       write(bytes) {
         answer = String(bytes);

@@ -115,6 +115,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'cursor.acknowledge': [managers, { name: 'pager', offset: 0 }],
   'cursor.list': [validTokens, {}],
   'cursor.remove': [managers, { name: 'pager' }],
+  'enrollment.confirm': [servers, { node, publicKey: 'a2V5' }],
   'enrollment.enroll': [servers, { ...applicant('web-2'), clusterId: '' }],
   'enrollment.renew': [ownNode, { node }],
   'events.history': [ownNode, { node, check: '', sinceMs: 0 }],
@@ -146,6 +147,10 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'liveness.observe': [ownNode, { observations: [observed('x', { observer: node })] }],
   'liveness.probe': [servers, { ...member, ping: null }],
   'node.claim': [anyone, { claim, isVerified: false }],
+  'node.testPorts': [
+    ownNode,
+    { node, target: { name: node, host: '127.0.0.1', gossipPort: 1, rpcPort: null } },
+  ],
   'notify.acknowledge': [operators, { incident: 'x', node: '', check: '', by: 'me', signature: null }],
   'notify.failed': [readers, {}],
   'notify.retry': [operators, {}],

@@ -69,12 +69,17 @@ async function startServer({ pair = own.pairOf('s1', 'server'), ca = own.ca, ahe
     isServer: () => true,
     state: () => null,
     rpc: () => ({
-      call: async (_, params) => {
+      call: async (method, params) => {
+        if (method === 'enrollment.confirm') return { refusal: null } as never;
         leader.requests.push(params as never);
         return { refusal: leader.answer() } as never;
       },
     }),
-    keys: () => [Buffer.alloc(32, 1)],
+    name: 's1',
+    cluster: () => ({ clusterId: 'cluster' }),
+    hasLeader: () => true,
+    hadLeaderWithKeys: () => true,
+    keyring: () => ({ keys: [Buffer.alloc(32, 1)], version: 0 }),
     onBug: (error) => expect.unreachable(String(error)),
   });
   const rules = { verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true, ciphers: '' };

@@ -63,8 +63,7 @@ test('keyring rotate prints each step and each reason for a delay once', async (
     'Installing the new key on all members …',
     '  no answer from b',
     'Changing the primary key on all members …',
-    `All members use ${young} and have no other key.`,
-    expect.stringContaining('"encrypt"'),
+    `All running members use ${young} and have no other key.`,
     '',
   ]);
   expect([requests[0]!.method, requests[0]!.body]).toEqual(['PUT', '{}']);

@@ -91,9 +91,7 @@ test('a response with another key explains how to set `encrypt`', () => {
   expect(detail([], closed)).toBe(
     'the member encrypts gossip and this agent has no key: set `encrypt` to the key of the cluster',
   );
-  expect(detail([new Uint8Array(32)], closed)).toBe(
-    'the member uses another gossip key: use the same `encrypt` on both',
-  );
+  expect(detail([new Uint8Array(32)], closed)).toBe('the member uses another gossip key');
   expect(detail([key], open)).toBe(
     'this agent encrypts gossip and the member does not: use the same `encrypt` on both',
   );

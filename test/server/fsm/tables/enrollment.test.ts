@@ -64,7 +64,13 @@ class Cluster extends FsmHarness {
 
   /** Which of the certificate and the three tokens with this key still work. */
   working(node: string, key = node): string[] {
-    const certificate = { publicKey: hostOf(node, 'client', key).publicKey, isP256: true, enrolledAs: node };
+    const certificate = {
+      publicKey: hostOf(node, 'client', key).publicKey,
+      isP256: true,
+      isVerified: true,
+      isServer: false,
+      enrolledAs: node,
+    };
     const uses = {
       certificate: () => checkCertificate(this.fsm.state, node, certificate),
       agent: () => this.access(`${key}-agent`),
@@ -180,7 +186,7 @@ test('the names of a host that has not started yet and of an agent with its own 
 test('one key gets one name and one role, and no host replaces the token of another', () => {
   const cluster = new Cluster('web-1');
   cluster.addToken('servers', { role: 'server' });
-  expect(cluster.enroll('web-2', { key: 'web-1' })).toContain('enrolled as web-1');
+  expect(cluster.enroll('web-2', { key: 'web-1' })).toContain('keyInUse');
   expect(cluster.enroll('web-1', { secret: 'servers', role: 'server' })).toContain('enrolled as a client');
   const { host, joinSecretHash } = applicant('web-2');
   const secretHashes = { ...host.secretHashes, dns: hashSecret('s1-admin') };
@@ -253,7 +259,7 @@ test('a restore locks out no newer host, and lets no removed host or revoked tok
 });
 
 test('a certificate is refused under the name of another node', () => {
-  const certificate = { publicKey: '', isP256: true, enrolledAs: 'web-1' };
+  const certificate = { publicKey: '', isP256: true, isVerified: true, isServer: false, enrolledAs: 'web-1' };
   expect(() => checkCertificate(null, 'db-1', certificate)).toThrow('showed the certificate of web-1');
 });
 

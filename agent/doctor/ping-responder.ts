@@ -1,0 +1,58 @@
+/** Listens on the ports of an agent that is not running and answers test pings, so that a server can test those ports. */
+import { once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
+import { encodeMessage } from '../../proto/gossip/memberlist-codec.ts';
+import { memberlistStructs, type StreamMessage } from '../../proto/gossip/messages.ts';
+import { decodePacket, encodePacket } from '../../proto/gossip/packet.ts';
+import { encodeStream, StreamDecoder } from '../../proto/gossip/stream.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
+import { type PingOptions, sealOf } from './ping.ts';
+
+const connectionsMax = 64;
+
+/**
+ * Runs `work` while the ports are open. Only pings with `options.name` get an ack, so the members never take this process for the
+ * agent. Rejects with the error of Node.js, such as EADDRINUSE, if a port cannot be opened.
+ */
+export async function whileAnsweringPings<T>(
+  { bind, server, ports }: Pick<AgentConfig, 'bind' | 'server' | 'ports'>,
+  options: PingOptions,
+  work: () => Promise<T>,
+): Promise<T> {
+  const framing = () => ({ label: options.label, compress: false, seal: sealOf(options) });
+  const ackFor = (message: StreamMessage | { readonly type: string }) =>
+    'node' in message && message.type === 'ping' && message.node === options.name
+      ? { ...memberlistStructs.ackResp.zero, seqNo: message.seqNo }
+      : null;
+  const udp = udpSocketFor(bind.host).on('message', (packet, from) => {
+    const ack = decodePacket(packet, options).messages.map(ackFor).find(Boolean);
+    if (!ack) return;
+    const reply = encodePacket([encodeMessage(ack)], { ...framing(), crc: false });
+    udp.send(reply, from.port, from.address, () => {});
+  });
+  const connections = new Set<Socket>();
+  const tcp = createServer((socket) => {
+    const decoder = new StreamDecoder('client', options);
+    connections.add(socket);
+    socket.on('error', () => {}).on('close', () => connections.delete(socket));
+    socket.on('data', (chunk) => {
+      const progress = decoder.push(chunk);
+      if (progress.state === 'incomplete') return;
+      const ack = progress.state === 'complete' ? ackFor(progress.message) : null;
+      if (ack === null) socket.destroy();
+      else socket.end(encodeStream(ack, { ...framing(), sender: 'server' }));
+    });
+  });
+  tcp.maxConnections = connectionsMax;
+  const rpc = createServer((socket) => socket.destroy());
+  try {
+    await new Promise<void>((resolve, reject) => udp.on('error', reject).bind(bind.port, bind.host, resolve));
+    await once(tcp.listen(bind), 'listening');
+    if (server) await once(rpc.listen({ host: bind.host, port: ports.server }), 'listening');
+    return await work();
+  } finally {
+    for (const socket of connections) socket.destroy();
+    for (const listener of [udp, tcp, rpc]) listener.close();
+  }
+}

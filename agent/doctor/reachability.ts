@@ -1,0 +1,127 @@
+/**
+ * Whether other hosts can reach this one, for `rollcall doctor` and `rollcall enroll`. Behind NAT or a firewall, everything that
+ * this host starts itself works, so a server is asked to connect to it.
+ */
+import { randomUUID } from 'node:crypto';
+import { messageOf } from '../../proto/errors.ts';
+import { labelOf } from '../../proto/gossip/label.ts';
+import { hostClock } from '../../proto/host-clock.ts';
+import { hostRandom } from '../../proto/host-random.ts';
+import { connectRpc, makeRpcHost } from '../../proto/rpc/client.ts';
+import { tlsNetwork } from '../../proto/rpc/tls.ts';
+import type { OpenPorts } from '../../proto/schema/rpc/liveness.ts';
+import { parseAddress } from '../../proto/text/address.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { readTlsMaterial } from '../config/sources/certificate-files.ts';
+import { thisHost } from '../config/sources/host-addresses.ts';
+import { codeOf, critical, passing, type Result, skipped } from './finding.ts';
+import { whileAnsweringPings } from './ping-responder.ts';
+
+export interface ReachabilityTest {
+  readonly config: AgentConfig;
+  /** The gossip keys, the primary key first. */
+  readonly keys: readonly Uint8Array[];
+  /** The secret of the agent's token. */
+  readonly token: string | undefined;
+  /** RPC addresses of other servers, `HOST:PORT`. */
+  readonly servers: readonly string[];
+  /** Otherwise this process listens on the ports of the agent during the test. */
+  readonly isAgentRunning: boolean;
+  /** The source addresses that other hosts have seen in packets of this host. */
+  readonly seenAddresses: readonly string[];
+}
+
+/** Each server may be in another network. */
+const serversMax = 5;
+const timeoutMs = 8_000;
+
+/** Never rejects. The result is `skipped` if no server could run the test. */
+export async function examineReachability(test: ReachabilityTest): Promise<Result> {
+  const { config, keys, isAgentRunning } = test;
+  if (test.servers.length === 0) return skipped('There is no other server that could connect to this host.');
+  if (config.bind.port === 0) return skipped('The gossip port is not fixed.');
+  const name = isAgentRunning ? config.nodeName : `test-${randomUUID()}`;
+  const options = { keys, label: labelOf(config.gossipLabel), localHost: config.bind.host, name };
+  try {
+    const ask = () => askServers(test, name);
+    return judge(test, await (isAgentRunning ? ask() : whileAnsweringPings(config, options, ask)));
+  } catch (error) {
+    return notTested(codeOf(error) === 'EADDRINUSE' ? 'its ports are in use' : messageOf(error));
+  }
+}
+
+type Answer = { readonly server: string; readonly open: OpenPorts };
+
+/** Rejects if no server answers. */
+async function askServers({ config, keys, token, servers }: ReachabilityTest, name: string) {
+  const { nodeName: node, advertise, bind, ports } = config;
+  const material = config.tls && (await readTlsMaterial(config.tls, config.datacenter));
+  const rpcHost = makeRpcHost({
+    clock: hostClock(),
+    random: hostRandom(),
+    network: tlsNetwork(() => material),
+    // Without a node id, because a server would mistake this connection for the permanent one of the agent.
+    identity: () => ({ kind: 'agent', nodeId: '', node, clusterId: '' }),
+    keys: () => keys,
+    ownToken: () => token,
+    onBug: () => {},
+  });
+  const rpcPort = config.server && ports.server > 0 ? ports.server : null;
+  const target = { name, host: advertise.host, gossipPort: advertise.port || bind.port, rpcPort };
+  const ask = async (address: string): Promise<Answer> => {
+    const connection = await connectRpc(parseAddress(address, 8300), rpcHost);
+    try {
+      const open = await connection.call('node.testPorts', { node, target }, { timeoutMs });
+      return { server: connection.peer.node, open };
+    } finally {
+      await connection.close();
+    }
+  };
+  const results = await Promise.allSettled(servers.slice(0, serversMax).map(ask));
+  const answers = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  if (answers.length === 0) throw (results[0] as PromiseRejectedResult).reason;
+  return answers;
+}
+
+function judge({ config, seenAddresses }: ReachabilityTest, answers: readonly Answer[]): Result {
+  const { advertise, bind, ports } = config;
+  const gossipPort = advertise.port || bind.port;
+  const portNames = {
+    gossipTcp: `TCP port ${gossipPort}`,
+    gossipUdp: `UDP port ${gossipPort}`,
+    rpc: `TCP port ${ports.server}`,
+  };
+  const closed = (Object.keys(portNames) as Array<keyof OpenPorts>).filter((port) =>
+    answers.some(({ open }) => !open[port]),
+  );
+  const namesOf = (some: readonly Answer[]) => some.map(({ server }) => server).join(', ');
+  if (closed.length === 0)
+    return passing(`This host can be reached at ${advertise.host} from ${namesOf(answers)}.`);
+  const failing = answers.filter(({ open }) => closed.some((port) => !open[port]));
+  const closedNames = closed.map((port) => portNames[port]).join(', ');
+  const own = [advertise.host, ...thisHost().addresses.map(({ address }) => address)];
+  const translated = seenAddresses
+    .map((seen) => seen.replace(/^::ffff:/, ''))
+    .find((seen) => !own.includes(seen));
+  const open = `Open ${closedNames} for the other hosts in the firewalls of this host and of its network, or choose another address with advertise_addr (\`rollcall enroll --advertise\`).`;
+  return critical(
+    `Other hosts cannot reach this host: ${namesOf(failing)} got no answer from ${advertise.host} on ${closedNames}. ${consequenceOf(closed)}`,
+    translated === undefined
+      ? `${open} Hosts behind NAT are not supported yet; see docs/networks.md.`
+      : `This host is behind NAT: its packets arrive from ${translated}. That is not supported yet. Connect it through a VPN, or forward these ports to it and advertise ${translated}; see docs/networks.md.`,
+  );
+}
+
+function consequenceOf(closed: ReadonlyArray<keyof OpenPorts>): string {
+  if (closed.includes('rpc'))
+    return 'Client agents cannot use this server, and it may be missing from the quorum.';
+  if (closed.length === 2)
+    return 'Its checks are still recorded, but other members will list it as failed while it runs, and it will have the warning _agent_reachability.';
+  return closed.includes('gossipUdp')
+    ? 'It misses gossip, so it learns late of other members and may not answer a key rotation.'
+    : 'Members cannot join through it, and a few lost packets are enough to make it seem failed.';
+}
+
+function notTested(reason: string): Result {
+  return skipped(`It was not tested whether other hosts can reach this host: ${reason}.`);
+}

@@ -1,0 +1,34 @@
+/** The side of the server in the RPC method `node.testPorts`; the side of the host is in `reachability.ts`. */
+import { ExpectedError } from '../../proto/errors.ts';
+import { labelOf } from '../../proto/gossip/label.ts';
+import type { OpenPorts, PortTarget } from '../../proto/schema/rpc/liveness.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { connectTcp, pingTcp, pingUdp } from './ping.ts';
+
+/** Each test has up to three sockets, for up to 3 s. */
+const testsMax = 64;
+let runningTests = 0;
+
+/**
+ * Pings the host from new sockets. Those of gossip would not do: a firewall lets their packets in for a while after the host has
+ * sent one to them. Rejects with BUSY.
+ */
+export async function testPorts(
+  { name, host, gossipPort, rpcPort }: PortTarget,
+  { gossipLabel, bind }: Pick<AgentConfig, 'gossipLabel' | 'bind'>,
+  keys: readonly Uint8Array[],
+): Promise<OpenPorts> {
+  if (runningTests >= testsMax) throw new ExpectedError('BUSY', 'too many hosts are being tested');
+  runningTests += 1;
+  try {
+    const options = { keys, label: labelOf(gossipLabel), localHost: bind.host, name };
+    const [tcp, gossipUdp, rpc] = await Promise.all([
+      pingTcp({ host, port: gossipPort }, options),
+      pingUdp({ host, port: gossipPort }, options),
+      rpcPort === null ? 'ok' : connectTcp({ host, port: rpcPort }),
+    ]);
+    return { gossipTcp: tcp === 'ok', gossipUdp, rpc: rpc === 'ok' };
+  } finally {
+    runningTests -= 1;
+  }
+}

@@ -1,0 +1,187 @@
+/** Asks the servers for the current gossip keys and servers with the certificate of this host, and explains why that fails. */
+import { setTimeout as pause } from 'node:timers/promises';
+import {
+  type Admission,
+  type RejoinAnswer,
+  type RejoinRequest,
+  readMessage,
+  sendMessage,
+} from '../../proto/enrollment/exchange.ts';
+import { fingerprintOf } from '../../proto/enrollment/join-token.ts';
+import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { enrollAgain, type HostSetup, moveToNewCluster, otherNameAdvice } from './advice.ts';
+import { clockDifferenceMsMax, pinnedCa, readGreeting, reasonOf, verifying, withServer } from './connect.ts';
+import { type Credentials, nodeOf, validityOf } from './renewal.ts';
+
+export interface EnrolledHost extends HostSetup, Credentials {
+  readonly node: string;
+  readonly datacenter: string;
+  /** '' if the host has never reached a server. */
+  readonly clusterId: string;
+}
+
+/** If the servers give different reasons, the earliest in this list is told. An old address may belong to another cluster by now. */
+const causes = ['removed', 'clock', 'certificate', 'unavailable', 'otherCluster', 'unreachable'] as const;
+
+/** Why no server has admitted this host. */
+export interface Lockout {
+  readonly outcome: 'lockedOut';
+  readonly cause: (typeof causes)[number];
+  /** Whole sentences. */
+  readonly message: string;
+  readonly advice: string;
+}
+
+/** A server that is silent delays the question to the next one by this time. */
+const nextServerMs = 500;
+
+/** Whether the cause lies with this host, so that it matters even while the agent has a connection. */
+export function needsRepair({ cause }: Lockout): boolean {
+  return cause === 'removed' || cause === 'clock' || cause === 'certificate';
+}
+
+/**
+ * Asks the servers at these RPC addresses in this order, until one with a leader answers. If none has a leader, the answer with the
+ * newest keys counts. Never rejects.
+ */
+export async function askToRejoin(
+  addresses: readonly string[],
+  host: EnrolledHost,
+  signal?: AbortSignal,
+): Promise<Admission | Lockout> {
+  const owner = nodeOf(host.cert);
+  if (owner !== host.node) {
+    const message = `This host is named ${host.node}, but has the certificate of ${owner}.`;
+    return lockout('certificate', message, otherNameAdvice(owner, host));
+  }
+  const decided = new AbortController();
+  const cancel = () => decided.abort();
+  signal?.addEventListener('abort', cancel);
+  const pending: Array<Promise<Admission | Lockout>> = [];
+  for (const address of addresses) {
+    if (decided.signal.aborted || signal?.aborted) break;
+    const reply = ask(address, host, decided.signal).then((result) => {
+      if (result.outcome === 'admitted' && result.hasLeader) cancel();
+      return result;
+    });
+    pending.push(reply);
+    await Promise.race([reply, pause(nextServerMs, null, { ref: false })]);
+  }
+  const replies = await Promise.all(pending);
+  signal?.removeEventListener('abort', cancel);
+  const lockouts = replies.filter((reply) => reply.outcome === 'lockedOut');
+  const [best] = replies
+    .filter((reply) => reply.outcome === 'admitted')
+    .sort((a, b) => Number(b.hasLeader) - Number(a.hasLeader) || b.keyringVersion - a.keyringVersion);
+  if (best !== undefined) return best;
+  const [worst] = [...lockouts].sort((a, b) => causes.indexOf(a.cause) - causes.indexOf(b.cause));
+  if (worst !== undefined && worst.cause !== 'unreachable') return worst;
+  return ownCertificateProblem(host) ?? noServerAnswers(lockouts, host);
+}
+
+async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Promise<Admission | Lockout> {
+  const options = { ...verifying(host), cert: host.cert, key: host.key, signal };
+  try {
+    return await withServer(address, options, async (stream, { nowMs }) => {
+      sendMessage(stream, { rejoin: true, clusterId: host.clusterId } satisfies RejoinRequest);
+      const answer = (await readMessage(stream)) as RejoinAnswer | undefined;
+      if (answer?.outcome === 'admitted') return answer;
+      return explainRefusal(answer, address, nowMs, host);
+    });
+  } catch (error) {
+    const unreachable = lockout('unreachable', `${address} (${reasonOf(error)})`, '');
+    if (isExpected(error)) return unreachable;
+    // TLS has failed. The greeting says why; it is not verified, so it is used for nothing but this explanation.
+    const greeting = await readGreeting(address, signal).catch(() => null);
+    if (greeting === null) return unreachable;
+    if (pinnedCa(greeting.ca, fingerprintOf(host.ca)) === null) return otherCluster(address, host);
+    return clockProblem(address, greeting.nowMs) ?? unreachable;
+  }
+}
+
+/** Throws PROTOCOL for an answer that this version does not know. */
+function explainRefusal(
+  answer: Exclude<RejoinAnswer, Admission> | undefined,
+  address: string,
+  serverMs: number,
+  host: EnrolledHost,
+): Lockout {
+  const addAgain = `To add this host again, ${enrollAgain(host)}, then restart the agent.`;
+  switch (answer?.outcome) {
+    case 'removed':
+      return lockout(
+        'removed',
+        `${host.node} was removed from the cluster, and its certificate is revoked.`,
+        addAgain,
+      );
+    case 'notEnrolled': {
+      const message = `The servers have no record of ${host.node}. They may have been restored from an older backup.`;
+      return lockout('removed', message, addAgain);
+    }
+    case 'invalidCertificate':
+      return (
+        clockProblem(address, serverMs) ??
+        ownCertificateProblem(host) ??
+        lockout('certificate', `The server at ${address} refuses the certificate of this host.`, addAgain)
+      );
+    case 'otherCluster':
+      return otherCluster(address, host);
+    case 'unavailable': {
+      const message = `The server at ${address} cannot confirm this host yet: ${answer.message}.`;
+      return lockout('unavailable', message, 'Start a majority of the servers.');
+    }
+    default:
+      throw new ExpectedError('PROTOCOL', 'it runs another version of rollcall');
+  }
+}
+
+function otherCluster(address: string, host: EnrolledHost): Lockout {
+  return lockout(
+    'otherCluster',
+    `The server at ${address} belongs to another cluster than this host.`,
+    `If the cluster was set up again, enroll this host again: ${moveToNewCluster(host)}.`,
+  );
+}
+
+function noServerAnswers(lockouts: readonly Lockout[], host: EnrolledHost): Lockout {
+  const tried = lockouts.map(({ message }) => message).join(', ') || 'this host knows no address of one';
+  return lockout(
+    'unreachable',
+    `No ${host.role === 'server' ? 'other ' : ''}server answers: ${tried}.`,
+    `Start the servers, and open their RPC port for this host. If they were replaced or have new addresses, ${enrollAgain(host)}.`,
+  );
+}
+
+function clockProblem(address: string, serverMs: number): Lockout | null {
+  if (Math.abs(Date.now() - serverMs) < clockDifferenceMsMax) return null;
+  return lockout(
+    'clock',
+    `The clock of this host says ${timeText(Date.now())}, and that of the server at ${address} says ${timeText(serverMs)}, so their certificates are not valid for each other.`,
+    'Correct the wrong clock with `timedatectl set-ntp true`.',
+  );
+}
+
+/** What this host can tell without a server. */
+function ownCertificateProblem(host: EnrolledHost): Lockout | null {
+  const { fromMs, untilMs } = validityOf(host.cert);
+  const now = timeText(Date.now());
+  if (Date.now() < fromMs) {
+    const message = `The clock of this host says ${now}, but its certificate is valid only from ${timeText(fromMs)}.`;
+    return lockout('clock', message, 'Correct the clock with `timedatectl set-ntp true`.');
+  }
+  if (Date.now() < untilMs) return null;
+  const repair =
+    host.role === 'server'
+      ? 'restart the agent, which then signs a new certificate'
+      : `${enrollAgain(host)}, then restart the agent`;
+  const message = `The certificate of this host expired at ${timeText(untilMs)}, and its clock says ${now}.`;
+  return lockout('certificate', message, `If the clock is right, ${repair}.`);
+}
+
+function lockout(cause: Lockout['cause'], message: string, advice: string): Lockout {
+  return { outcome: 'lockedOut', cause, message, advice };
+}
+
+function timeText(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
+}

@@ -1,0 +1,50 @@
+/**
+ * The addresses at which an enrolled host looks for its servers. `rollcall enroll` and the agent keep them in the file
+ * `enrollment/servers` of the data directory, one RPC address on each line. The agent reads the file for each attempt, so a repeated
+ * `rollcall enroll` helps without a restart.
+ */
+import type { Disk } from '../../proto/host.ts';
+import { writeFileAtomically } from '../../proto/store/atomic-file.ts';
+import { formatAddress, parseAddress } from '../../proto/text/address.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { filesIn } from './files.ts';
+
+/** A cluster has three or five servers. The rest of the list is for servers that were replaced. */
+const addressesMax = 16;
+const defaultRpcPort = 8300;
+
+type ListConfig = Pick<AgentConfig, 'enrollment' | 'retryJoin' | 'advertise' | 'ports' | 'server'>;
+
+export function formatServerList(addresses: readonly string[]): string {
+  return `${[...new Set(addresses)].slice(0, addressesMax).join('\n')}\n`;
+}
+
+/** Empty if the host is not enrolled, or the file is missing or unreadable. */
+export async function readServerList(
+  disk: Pick<Disk, 'readFile'>,
+  { enrollment }: Pick<AgentConfig, 'enrollment'>,
+): Promise<string[]> {
+  if (enrollment === null) return [];
+  const bytes = await disk.readFile(filesIn(enrollment.directory).servers).catch(() => undefined);
+  const lines = Buffer.from(bytes ?? []).toString();
+  return (lines.match(/\S+/g) ?? []).slice(0, addressesMax);
+}
+
+/** Rejects with the error of the disk. */
+export function writeServerList(disk: Disk, directory: string, addresses: readonly string[]): Promise<void> {
+  const text = Buffer.from(formatServerList(addresses));
+  return writeFileAtomically(disk, filesIn(directory).servers, text, { mode: 0o600 });
+}
+
+/**
+ * Where to ask: the `known` RPC addresses, and the default RPC port of each other host in `retry_join`, where an operator may have
+ * added a server. The address of this server itself is left out.
+ */
+export function addressesToAsk(config: ListConfig, known: readonly string[]): string[] {
+  const hosts = new Set(known.map((address) => address.slice(0, address.lastIndexOf(':'))));
+  const ofJoin = config.retryJoin
+    .map((text) => formatAddress({ host: parseAddress(text, 0).host, port: defaultRpcPort }))
+    .filter((address) => !hosts.has(address.slice(0, address.lastIndexOf(':'))));
+  const own = config.server ? formatAddress({ host: config.advertise.host, port: config.ports.server }) : '';
+  return [...new Set([...known, ...ofJoin])].filter((address) => address !== own);
+}

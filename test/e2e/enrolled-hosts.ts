@@ -1,0 +1,72 @@
+/** Hosts that are set up with `rollcall init` and `rollcall enroll`: real processes, each with its own directories and ports. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { ManagedProcess } from '../../examples/demo/process.ts';
+import type { Role } from '../../proto/enrollment/join-token.ts';
+import { freePorts, type Ports, program } from './agents.ts';
+
+export class EnrolledHost {
+  readonly name: string;
+  readonly home: string;
+  readonly ports: Ports;
+  /** The latest run of its agent. */
+  agent: ManagedProcess | undefined;
+
+  constructor(name: string, home: string, ports: Ports) {
+    this.name = name;
+    this.home = home;
+    this.ports = ports;
+  }
+
+  /** For `init` and `enroll`. */
+  get flags(): string[] {
+    const folders = ['--config', `${this.home}/etc`, '--data-dir', `${this.home}/data`];
+    const ports = Object.entries(this.ports).flatMap(([kind, port]) => [`--${kind}-port`, `${port}`]);
+    return [...folders, '--node', this.name, '--bind', '127.0.0.1', ...ports];
+  }
+
+  readonly log = (): string => this.agent?.lines.join('\n') ?? '';
+
+  readonly read = (path: string): string => readFileSync(join(this.home, path), 'utf8').trim();
+
+  /** Runs a command on this host. Returns the exit code and the output, such as `0 Reloaded without changes.` */
+  async run(...args: string[]): Promise<string> {
+    const env = { HOME: this.home, XDG_CONFIG_HOME: '', ROLLCALL_HTTP_ADDR: `127.0.0.1:${this.ports.http}` };
+    const command = new ManagedProcess(this.name, [program, ...args], env);
+    return `${await command.ended} ${command.lines.join('\n')}`;
+  }
+
+  start(env: Record<string, string> = {}): ManagedProcess {
+    this.agent = new ManagedProcess(this.name, [program, 'agent', '--config', `${this.home}/etc`], env);
+    return this.agent;
+  }
+
+  async joinToken(role: Role = 'client'): Promise<string> {
+    await expect.poll(() => this.run('operator', 'raft', 'list-peers')).toContain('leader');
+    return /rollcall1-\S+/.exec(await this.run('join-token', 'create', '--role', role))![0];
+  }
+
+  /** With a new token from `server`. */
+  async enroll(server: EnrolledHost, role: Role = 'client', ...more: string[]): Promise<string> {
+    return this.run('enroll', await server.joinToken(role), ...this.flags, '--wait', '60s', ...more);
+  }
+}
+
+export class EnrolledHosts {
+  readonly #folder = mkdtempSync(join(tmpdir(), 'rollcall-e2e-'));
+  readonly #hosts: EnrolledHost[] = [];
+
+  /** With `ports`, the host takes the addresses of an earlier one. */
+  async add(name: string, ports?: Ports): Promise<EnrolledHost> {
+    const home = join(this.#folder, `${this.#hosts.length}-${name}`);
+    this.#hosts.push(new EnrolledHost(name, home, ports ?? (await freePorts())));
+    return this.#hosts.at(-1)!;
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#hosts.map(({ agent }) => agent?.kill()));
+    rmSync(this.#folder, { recursive: true });
+  }
+}

@@ -1,0 +1,206 @@
+/** An enrolled host that has lost contact with its cluster returns by itself, or says what repairs it. */
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { ManagedProcess } from '../../examples/demo/process.ts';
+import type { Role } from '../../proto/enrollment/join-token.ts';
+import { describeWithPeers } from '../peers.ts';
+import { program } from './agents.ts';
+import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
+
+let hosts: EnrolledHosts;
+let s1: EnrolledHost;
+
+beforeEach(async () => {
+  hosts = new EnrolledHosts();
+  s1 = await hosts.add('s1');
+  await s1.run('init', ...s1.flags);
+  s1.start();
+});
+afterEach(() => hosts.stop());
+
+async function addHost(name: string, role: Role = 'client', server = s1): Promise<EnrolledHost> {
+  const host = await hosts.add(name);
+  // Without a warning: the server has reached the ports of the host.
+  expect(await host.enroll(server, role)).toMatch(/^0 (?!.*(Warning|not tested))/s);
+  host.start();
+  await expectState(server, name, 'alive');
+  if (role === 'client') await expect.poll(host.log).toContain('connected to server');
+  else
+    await expect
+      .poll(() => server.run('operator', 'raft', 'list-peers'))
+      .toMatch(new RegExp(`${name} .* true`));
+  return host;
+}
+
+function expectState(server: EnrolledHost, name: string, state: string): Promise<void> {
+  return expect.poll(() => server.run('members')).toMatch(new RegExp(`^${name} +\\S+ +${state}`, 'm'));
+}
+
+async function rotate(server = s1): Promise<string> {
+  await expect.poll(() => server.run('keyring', 'list')).not.toContain('no answer');
+  const output = await server.run('keyring', 'rotate');
+  expect(output).toMatch(/^0 /);
+  return output;
+}
+
+const keysOf = (host: EnrolledHost): string[] => JSON.parse(host.read('data/local/gossip.keyring')).keys;
+
+/** Runs the command in a piece of advice that deletes files. */
+function deleteAsAdvised(advice: string): void {
+  execFileSync('sh', ['-c', /`(sh -c '.*?')`/.exec(advice)![1]!]);
+}
+
+test('hosts that were shut down, killed or not started yet during two rotations get the new key', async () => {
+  const [stopped, killed, unstarted] = [
+    await addHost('web-1'),
+    await addHost('web-2'),
+    await hosts.add('web-3'),
+  ];
+  await unstarted.enroll(s1);
+  await Promise.all([stopped.agent!.stop(), killed.agent!.kill()]);
+  await expectState(s1, 'web-2', 'failed');
+  await rotate();
+  expect(await rotate()).toContain('Not running: web-1, web-2. Each gets the key from the servers');
+  expect(await stopped.run('doctor')).toMatch(/^1 critical +agent.*passing +servers.*passing +reachability/s);
+  for (const host of [stopped, killed, unstarted]) host.start();
+  for (const host of [stopped, killed, unstarted]) {
+    await expectState(s1, host.name, 'alive');
+    await expect.poll(host.log).toContain('connected to server');
+    expect(keysOf(host)).toEqual(keysOf(s1));
+    expect(host.log()).not.toContain('`encrypt`');
+  }
+});
+
+test('a server that missed a rotation restores the quorum, and its old key does not return', async () => {
+  const [s2, s3] = [await addHost('s2', 'server'), await addHost('s3', 'server')];
+  await s1.agent!.stop();
+  await expect.poll(() => s2.run('operator', 'raft', 'list-peers')).toMatch(/s[23] .* leader/);
+  await rotate(s2);
+  const rotated = keysOf(s2);
+  await Promise.all([s2.agent!.kill(), s3.agent!.kill()]);
+  // The first server has no `retry_join`, and neither of the two has a leader.
+  s1.start();
+  s2.start();
+  await expect.poll(() => s1.run('operator', 'raft', 'list-peers')).toContain('leader');
+  expect([keysOf(s1), keysOf(s2)]).toEqual([rotated, rotated]);
+});
+
+test('a server without a leader gives the key to an enrolled host, but not to a removed one', async () => {
+  const [s2, web, stolen] = [await addHost('s2', 'server'), await addHost('web-1'), await addHost('web-2')];
+  await web.agent!.stop();
+  stolen.agent!.signal('SIGSTOP');
+  await expectState(s1, 'web-2', 'failed');
+  await s1.run('force-leave', '--revoke', 'web-2');
+  await rotate();
+  await s2.agent!.kill();
+  await expect.poll(() => s1.run('doctor')).toMatch(/^1 critical +servers/);
+  web.start();
+  stolen.agent!.signal('SIGCONT');
+  await expectState(s1, 'web-1', 'alive');
+  const advice = /web-2 was removed from the cluster.*`rollcall enroll TOKEN`/s;
+  await expect.poll(stolen.log).toMatch(advice);
+  expect(await stolen.run('doctor')).toMatch(advice);
+  expect(await stolen.run('keyring', 'list')).not.toContain(keysOf(s1)[0]);
+  expect(stolen.log()).not.toContain('got the current gossip key');
+});
+
+test('after its server was replaced, a host finds a server that it has seen, or is repaired by `enroll` without a restart', async () => {
+  const [early, late] = [await addHost('web-1'), await addHost('web-2')];
+  await early.agent!.stop();
+  const s2 = await addHost('s2', 'server');
+  await expect.poll(() => late.read('data/enrollment/servers')).toContain(`:${s2.ports.server}`);
+  await late.agent!.stop();
+  expect(await s1.run('leave')).toMatch(/^0 /);
+  await s1.agent!.ended;
+  await expect.poll(() => s2.run('operator', 'raft', 'list-peers')).toMatch(/s2 .* leader/);
+  await rotate(s2);
+  late.start();
+  await expectState(s2, 'web-2', 'alive');
+
+  early.start();
+  const advice = /No server answers: .*connection refused.*If they were replaced.*`rollcall enroll TOKEN`/s;
+  await expect.poll(early.log).toMatch(advice);
+  expect(await early.run('doctor')).toMatch(advice);
+  expect(await early.enroll(s2)).toMatch(/^0 web-1 is already enrolled .* list of servers was updated/);
+  await expectState(s2, 'web-1', 'alive');
+  expect(early.read('etc/enrollment.yaml')).toContain(`retry_join:\n  - 127.0.0.1:${s2.ports.serf}\n`);
+  expect(await early.enroll(s2)).toContain('Nothing was changed');
+});
+
+test('a host of a lost cluster is told to enroll in the new one, and that advice works', async () => {
+  const web = await addHost('web-1');
+  await s1.agent!.kill();
+  const next = await hosts.add('s1', s1.ports);
+  await next.run('init', ...next.flags);
+  next.start();
+  const advice = /belongs to another cluster than this host\..*If the cluster was set up again/s;
+  await expect.poll(web.log).toMatch(advice);
+  const doctor = await web.run('doctor');
+  expect(doctor).toMatch(advice);
+  expect(doctor + web.log()).not.toMatch(/same `encrypt`|Set encrypt|Start the failed servers/);
+  await web.agent!.stop();
+  deleteAsAdvised(doctor);
+  expect(await web.enroll(next)).toMatch(/^0 web-1 is enrolled/);
+  web.start();
+  await expectState(next, 'web-1', 'alive');
+});
+
+test('a copy of a host is told that it is one and what to delete, and that advice works', async () => {
+  const original = await addHost('web-1');
+  const copy = await hosts.add('web-2');
+  cpSync(original.home, copy.home, { recursive: true, filter: (path) => !/\/\.(config|lock)/.test(path) });
+  let config = original.read('etc/enrollment.yaml').replaceAll(original.home, copy.home);
+  for (const [kind, port] of Object.entries(original.ports))
+    config = config.replace(`: ${port}\n`, `: ${copy.ports[kind as 'http']}\n`);
+  writeFileSync(`${copy.home}/etc/enrollment.yaml`, config);
+  const advice = /one host is a copy of the other.*On the copy, stop its agent, delete/s;
+  // The first run takes a new node id, and a service manager then starts the agent again.
+  for (let run = 0; run < 2; run++) {
+    expect(await copy.start().ended).toBe(1);
+    expect(copy.log()).toMatch(advice);
+  }
+  expect(await copy.run('doctor', '--config', `${copy.home}/etc`)).toMatch(advice);
+  const refusal = await copy.enroll(s1);
+  expect(refusal).toMatch(/^1 .*has the key of web-1, so it cannot enroll as web-2\. If it is a copy/);
+  deleteAsAdvised(refusal);
+  expect(await copy.enroll(s1)).toMatch(/^0 web-2 is enrolled/);
+  copy.start();
+  await expectState(s1, 'web-2', 'alive');
+  expect(await original.run('checks')).toMatch(/^0 /);
+});
+
+test('`enroll` and `doctor` say so when the servers cannot reach the advertised address', async () => {
+  const web = await hosts.add('web-1');
+  // The agent listens on 127.0.0.1, so nothing answers at this address.
+  const finding =
+    /Other hosts cannot reach this host: s1 got no answer from 127\.0\.0\.9 on TCP port \d+, UDP port/;
+  expect(await web.enroll(s1, 'client', '--advertise', '127.0.0.9')).toMatch(finding);
+  web.start();
+  await expect.poll(() => web.run('doctor')).toMatch(finding);
+});
+
+test('an agent that was started before `enroll` logs that it is alone, and joins after a restart', async () => {
+  const web = await hosts.add('web-1');
+  mkdirSync(`${web.home}/etc`, { recursive: true });
+  web.agent = new ManagedProcess('web-1', [program, 'agent', ...web.flags]);
+  await expect.poll(web.log).toMatch(/this agent is alone.*`rollcall enroll TOKEN`/);
+  expect(await web.enroll(s1)).toMatch(/^0 .*Restart it/s);
+  await web.agent.stop();
+  web.start();
+  await expectState(s1, 'web-1', 'alive');
+});
+
+describeWithPeers('with a wrong clock', ['faketime'], () => {
+  test('a host that boots in 1970 names its clock', async () => {
+    const web = await addHost('web-1');
+    await web.agent!.stop();
+    const LD_PRELOAD = execFileSync('faketime', ['-m', 'now', 'printenv', 'LD_PRELOAD'], {
+      encoding: 'utf8',
+    }).trim();
+    web.start({ LD_PRELOAD, FAKETIME: '@1970-01-02 00:00:00', FAKETIME_DONT_FAKE_MONOTONIC: '1' });
+    const cause = /The clock of this host says 1970-.* that of the server .*timedatectl/s;
+    await expect.poll(web.log).toMatch(cause);
+    expect(await web.run('doctor')).toMatch(cause);
+  });
+});
