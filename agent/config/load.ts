@@ -2,14 +2,16 @@
  * Loads a configuration from files and flags. Layers in order of precedence, lowest first: defaults, host
  * facts, `--dev`, files in the given order, flags. One pass reports the problems of all layers.
  */
+import { type HostNetwork, hostNetwork } from '../address/host-network.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { defaultLayer, devLayer } from './defaults.ts';
 import { type Definitions, readDefinitions } from './definitions/definitions.ts';
 import { expandDefinitions } from './definitions/expand.ts';
-import { type Problem, Problems } from './problems.ts';
+import { formatProblem, type Problem, Problems } from './problems.ts';
 import { resolveConfig } from './resolve.ts';
 import { applyRules, hostLayer } from './rules.ts';
 import { keysAt } from './schema.ts';
+import { deriveAdvertise } from './settings/advertise.ts';
 import { consulKeysOf, consulPart, reportConsulKeys } from './settings/consul-keys.ts';
 import { oldTlsKeys } from './settings/old-tls-keys.ts';
 import { resolveAddressTemplates } from './sources/address-templates.ts';
@@ -22,6 +24,7 @@ import { describeForeignFile, isForeignText } from './sources/foreign-file.ts';
 import { type HostFacts, thisHost } from './sources/host-addresses.ts';
 import { mergeLayers } from './sources/merge.ts';
 import { parseConfigText } from './sources/parse.ts';
+import { reportSkippedFiles } from './sources/skipped-files.ts';
 import { map, type SourceObject } from './sources/source-tree.ts';
 import { validateSettings } from './validate.ts';
 
@@ -31,6 +34,8 @@ export interface LoadRequest {
   readonly flags: AgentFlags;
   /** Settings of a command that have no flag of the agent; they have the highest precedence. */
   readonly extra?: SourceObject | undefined;
+  /** HOST[:PORT] of the servers, for the choice of the advertised address. Default: `retry_join` and `start_join`. */
+  readonly servers?: readonly string[] | undefined;
   /** True to validate only a part of a configuration; the result then has no `config`. */
   readonly partial?: boolean;
 }
@@ -48,16 +53,21 @@ export interface LoadResult {
   readonly files: readonly string[];
 }
 
-export async function loadConfig(request: LoadRequest, host: HostFacts = thisHost()): Promise<LoadResult> {
+export async function loadConfig(
+  request: LoadRequest,
+  host: HostFacts = thisHost(),
+  network: HostNetwork = hostNetwork(),
+): Promise<LoadResult> {
   const problems = new Problems();
   const dev = request.flags.dev === true;
 
   const files = await readConfigFiles(request.paths, problems);
   const readable = !problems.failed;
+  await reportSkippedFiles(request.paths, files, problems);
   const parsed = files.flatMap((file) => readTree(file, problems) ?? []).map(withoutEmptySettings);
   // If a file cannot be read, settings that seem to be missing may be in it, so they are not reported.
   const complete = request.partial !== true && readable && parsed.length === files.length;
-  const references = { env: host.env, complete };
+  const references = { env: host.env, read: host.read, complete };
   const filled = await Promise.all(parsed.map((file) => resolveRefs(file, isSetting, references, problems)));
   const given = [...filled, flagLayer(request.flags), ...(request.extra ? [request.extra] : [])].map(
     (layer) => resolveAddressTemplates(layer, { host, complete }, problems),
@@ -74,13 +84,25 @@ export async function loadConfig(request: LoadRequest, host: HostFacts = thisHos
     problems,
   );
   const definitions = readDefinitions(expanded, { complete }, problems);
-  const tree = applyRules(expanded, { host, dev, complete }, problems);
+  const { folder } = host;
+  // A part of a configuration may be meant for another host.
+  const advertised = complete
+    ? await deriveAdvertise(expanded, { network, folder, servers: request.servers }, problems)
+    : { tree: expanded, choice: null };
+  const tree = applyRules(advertised.tree, { dev, complete }, problems);
 
-  const options = { dev, folder: host.folder, configPaths: request.paths };
+  const sorted = problems.sorted(files.map((file) => file.path));
+  const options = {
+    dev,
+    folder,
+    warnings: sorted.map(formatProblem),
+    configPaths: request.paths,
+    addressChoice: advertised.choice,
+  };
   return {
     config: problems.failed || !complete ? null : resolveConfig(tree, definitions, options),
     definitions,
-    problems: problems.sorted(files.map((file) => file.path)),
+    problems: sorted,
     tree,
     files: files.map((file) => file.path),
   };

@@ -78,7 +78,12 @@ function otherServers({ nodeName }: AgentConfig, { gossip }: RunningAgent): stri
   });
 }
 
-async function savedKeys({ dataDir, keepsKeyring, encrypt }: AgentConfig): Promise<readonly Uint8Array[]> {
+/** The gossip keys with which an agent would start. Rejects if the keyring file is damaged. */
+export async function savedKeys({
+  dataDir,
+  keepsKeyring,
+  encrypt,
+}: AgentConfig): Promise<readonly Uint8Array[]> {
   if (encrypt === null) return [];
   const path = dataDir !== null && keepsKeyring ? `${dataDir}/local/gossip.keyring` : null;
   return (await loadKeyring(new RealDisk(), path, [encrypt])).keys;

@@ -63,7 +63,7 @@ export function reasonOf(error: unknown): string {
 export async function withServer<T>(
   server: string,
   { signal, ...options }: tls.ConnectionOptions & { readonly signal?: AbortSignal | undefined },
-  work: (stream: ByteStream, greeting: Greeting, localAddress: string | undefined) => Promise<T>,
+  work: (stream: ByteStream, greeting: Greeting) => Promise<T>,
 ): Promise<T> {
   const abort = new AbortController();
   const giveUp = () => abort.abort();
@@ -85,7 +85,7 @@ export async function withServer<T>(
     if (!isGreeting(greeting)) throw new ExpectedError('PROTOCOL');
     clearTimeout(timer);
     timer = setTimeout(giveUp, answerTimeoutMs);
-    return await work(stream, greeting, secured.localAddress);
+    return await work(stream, greeting);
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener('abort', giveUp);

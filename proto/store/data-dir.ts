@@ -2,6 +2,7 @@
  * The data directory of an agent.
  *
  *   meta.json    format, node id, cluster id, creation time
+ *   address.json the address that the agent has chosen to advertise
  *   journal/  local/                    on every agent
  *   raft/  events/  snapshots/          on servers
  *   enrollment/                         after `rollcall init` or `rollcall enroll`
@@ -50,14 +51,16 @@ export interface DataFolderPorts {
   readonly nodeId?: string;
 }
 
-const subfolders = ['raft', 'events', 'snapshots', 'journal', 'local'] as const;
+export const subfolders = ['raft', 'events', 'snapshots', 'journal', 'local'] as const;
 type Subfolder = (typeof subfolders)[number];
 /** Emptied by `takeNewId`: votes and acknowledgements belong to the old node id. Events are the same on all servers. */
 const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
 /** Files that may exist in a directory that is not yet in use. It is also the home directory of the service's user, with `.ssh` and the like. */
-const ignoredNames = /^(meta\.json\.tmp|lost\+found|\..+)$/;
+const ignoredNames = /^(meta\.json\.tmp|address\.json(\.tmp)?|lost\+found|\..+)$/;
 /** It is written before the first start of the agent. */
 export const enrollmentFolder = 'enrollment';
+/** `rollcall init` writes it before the first start of the agent. */
+export const savedAddressFile = 'address.json';
 
 export class DataFolder {
   /** This process has called `takeNewId`, so no other agent can have the node id. */
@@ -87,10 +90,7 @@ export class DataFolder {
     const release = (await lock?.acquire(path)) ?? (async () => {});
     try {
       const meta = (await readMeta(disk, path)) ?? (await createMeta(path, ports));
-      if (ports.nodeId !== undefined && meta.nodeId !== ports.nodeId.toLowerCase()) {
-        const text = `${path} belongs to node ${meta.nodeId}, and node_id is ${ports.nodeId}: correct node_id, or choose another data_dir`;
-        throw new ExpectedError('DISK_FOREIGN', text);
-      }
+      requireNodeId(path, meta, ports.nodeId);
       const folder = new DataFolder(path, ports, meta, release);
       await folder.#finishEmptying();
       return folder;
@@ -194,11 +194,18 @@ function unreadableMeta(path: string, reason: string): ExpectedError {
   return new ExpectedError('DISK_DAMAGED', text);
 }
 
-/** Writes nothing. Undefined for a directory that no agent has used yet. Rejects with DISK_FOREIGN or DISK_DAMAGED, as `open` would. */
-export async function inspectDataDir(disk: Disk, folder: string): Promise<Meta | undefined> {
+/** Writes nothing. Undefined for a directory that no agent has used yet. Rejects with DISK_FOREIGN or DISK_DAMAGED, as `open` would with this `nodeId`. */
+export async function inspectDataDir(disk: Disk, folder: string, nodeId?: string): Promise<Meta | undefined> {
   const meta = await readMeta(disk, folder);
   if (meta === undefined) await requireUnused(disk, folder);
+  else requireNodeId(folder, meta, nodeId);
   return meta;
+}
+
+function requireNodeId(folder: string, meta: Meta, nodeId: string | undefined): void {
+  if (nodeId === undefined || meta.nodeId === nodeId.toLowerCase()) return;
+  const text = `${folder} belongs to node ${meta.nodeId}, and node_id is ${nodeId}: correct node_id, or choose another data_dir`;
+  throw new ExpectedError('DISK_FOREIGN', text);
 }
 
 async function requireUnused(disk: Disk, folder: string): Promise<void> {

@@ -23,7 +23,13 @@ import { lockOwner } from '../../host/folder-lock.ts';
 import { durationMs } from '../common-options.ts';
 import { type Cluster, findCluster, requestEnrollment } from '../enrollment/ask-servers.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
-import { type HostOptions, startAdvice, tokenAdvice, withHostOptions } from '../enrollment/host-options.ts';
+import {
+  addressAdvice,
+  type HostOptions,
+  startAdvice,
+  tokenAdvice,
+  withHostOptions,
+} from '../enrollment/host-options.ts';
 import { isCertificateFor } from '../enrollment/own-certificate.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { selfSign } from '../tls/x509.ts';
@@ -72,7 +78,7 @@ export function command(io: Io): Command {
         .progress('Looking for a server', () => findCluster(token, waitMs))
         .catch(explainNoServer);
       const flags = { ...hostFlags, server: token.role === 'server', datacenter: cluster.datacenter };
-      const plan = await planEnrollment({ configDir, flags, fallbackAdvertise: cluster.localAddress });
+      const plan = await planEnrollment({ configDir, flags, servers: cluster.servers });
       const files = await HostFiles.open(configDir, plan.config.dataDir);
       const clusterId = await files.clusterId();
       await requireSameCluster(files, token);
@@ -88,6 +94,7 @@ export function command(io: Io): Command {
         needsRestart
           ? `${who}. Its configuration is ${configDir}/enrollment.yaml.\n`
           : `${who}. ${change}.\n${note}`,
+        addressAdvice(plan.config),
         await startAdvice(files, needsRestart),
         await tokenAdvice(files, plan.config, token.role, io),
       ];

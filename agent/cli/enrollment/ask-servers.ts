@@ -25,9 +25,7 @@ export interface Cluster {
   /** PEM. It has the fingerprint of the token. */
   readonly ca: string;
   readonly datacenter: string;
-  /** The address with which this host has reached a server. */
-  readonly localAddress: string | undefined;
-  /** The address from which that server has received the connection. */
+  /** The address from which the first server has received the connection. */
   readonly seenAddress: string;
   /** The one that has answered is the first. */
   readonly servers: readonly string[];
@@ -47,9 +45,8 @@ export function findCluster({ servers, caFingerprint }: JoinToken, waitMs: numbe
     // Before the certificate is verified, because a wrong clock makes it seem invalid.
     requireSameTime(server, greeting.nowMs);
     const cluster = { ca, datacenter: greeting.datacenter, servers: [...new Set([server, ...servers])] };
-    return withServer(server, verifying(cluster), async (_, { seenAddress }, localAddress) => ({
+    return withServer(server, verifying(cluster), async (_, { seenAddress }) => ({
       ...cluster,
-      localAddress,
       seenAddress,
     }));
   });

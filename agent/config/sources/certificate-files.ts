@@ -5,9 +5,17 @@ import { join } from 'node:path';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
 import { serverNameOf, type TlsMaterial } from '../../../proto/rpc/tls.ts';
 import type { HttpsConfig, TlsConfig } from '../agent-config.ts';
+import { readText } from './files.ts';
 
 /** PEM texts; '' for files that are not configured. */
-export async function readCertificates(tls: HttpsConfig): Promise<{ ca: string; cert: string; key: string }> {
+export async function readCertificates(
+  tls: HttpsConfig,
+  readPem = readText,
+): Promise<{ ca: string; cert: string; key: string }> {
+  const read = (name: string, path: string) =>
+    readPem(path).catch((error: unknown) => {
+      throw fileError(name, path, error);
+    });
   const noFile = tls.caPath === '' ? '' : await readFolder(tls.caPath);
   const ca = tls.caFile === '' ? noFile : await read('ca_file', tls.caFile);
   if (tls.caFile !== '') check('ca_file', tls.caFile, () => parseCertificate(ca));
@@ -24,11 +32,15 @@ export async function readCertificates(tls: HttpsConfig): Promise<{ ca: string; 
 }
 
 /** What RPC needs for TLS. Rejects with BAD_REQUEST, which names the file and the problem. */
-export async function readTlsMaterial(tls: TlsConfig, datacenter: string): Promise<TlsMaterial> {
+export async function readTlsMaterial(
+  tls: TlsConfig,
+  datacenter: string,
+  read = readText,
+): Promise<TlsMaterial> {
   const { verifyIncoming, verifyOutgoing, verifyServerHostname, minVersion, ciphers, domain } = tls;
   const serverNames = [serverNameOf(datacenter), serverNameOf(datacenter, domain)];
   const rules = { verifyIncoming, verifyOutgoing, verifyServerHostname, serverNames, minVersion, ciphers };
-  return { ...(await readCertificates(tls)), ...rules };
+  return { ...(await readCertificates(tls, read)), ...rules };
 }
 
 /** All certificates in the files of a folder, concatenated. */
@@ -43,14 +55,6 @@ async function readFolder(folder: string): Promise<string> {
     return ca;
   } catch (error) {
     throw fileError('ca_path', folder, error);
-  }
-}
-
-async function read(name: string, path: string): Promise<string> {
-  try {
-    return await readFile(path, 'utf8');
-  } catch (error) {
-    throw fileError(name, path, error);
   }
 }
 
