@@ -13,6 +13,7 @@ import type { LoadedConfig } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { applyReloadable } from '../../config/reload/config-diff.ts';
 import { signatureOf } from '../../config/sources/files.ts';
+import { nameConflictAdvice } from '../../enrollment/advice.ts';
 import type { OwnCertificate } from '../../enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../../logger.ts';
 import type { AgentHost } from '../../start/context.ts';
@@ -174,10 +175,11 @@ async function runOnce({
  */
 async function takeNewNodeId(
   folder: DataFolder,
-  { nodeName, nodeId }: AgentConfig,
+  config: AgentConfig,
   { data }: ExpectedError,
   logger: Logger,
 ): Promise<void> {
+  const { nodeName, nodeId } = config;
   const { node, address } = data as NodeIdHolder;
   const other = `the agent ${node} (${address})`;
   if (nodeId !== null) {
@@ -190,7 +192,7 @@ async function takeNewNodeId(
     copyOf,
   });
   if (node !== nodeName) return;
-  const text = `the node name ${nodeName} is in use by ${other}, from which this data directory was copied: choose another node_name`;
+  const text = `the node name ${nodeName} is in use by ${other}, from which this data directory was copied: ${nameConflictAdvice(config)}`;
   throw new Exit(exitFailed, text);
 }
 
