@@ -76,7 +76,9 @@ export async function waitUntilHealthy(servers: readonly Host[], clients: readon
   const hosts = [...servers, ...clients];
   const namesOf = (some: readonly Host[]) => some.map(({ name }) => name).sort();
   const voters = async () =>
-    (await raftServers(servers[0]!)).flatMap(({ Name, Status, Healthy }) => (Status !== 'non-voter' && Healthy ? [Name] : []));
+    (await raftServers(servers[0]!)).flatMap(({ Name, Status, Healthy }) =>
+      Status !== 'non-voter' && Healthy ? [Name] : [],
+    );
   await expect
     .poll(async () => (await voters()).sort(), { message: 'healthy voters' })
     .toEqual(namesOf(servers));

@@ -14,14 +14,14 @@ interface Notification {
 
 /** Listens at http://hooks.example.com/, outside of all hosts. */
 export class Webhook {
-  /** A line such as `firing web-1 service:shop` for each request, also for one that is a repetition. */
+  /** A line such as `firing web-1 service:shop` or `resolved web-1` for each request, also for one that is a repetition. */
   readonly heard: string[] = [];
 
   /** Starts to listen, and writes the receiver into the configuration of the servers. Call it before their agents start. */
   async start(router: Router, servers: readonly Host[]): Promise<void> {
     const server = createServer(async (request, response) => {
       const { Kind, Title, Alerts } = (await json(request)) as Notification;
-      const subjects = Alerts.map(({ Node, Check }) => `${Node} ${Check}`).join(', ');
+      const subjects = Alerts.map(({ Node, Check }) => `${Node} ${Check}`.trim()).join(', ');
       this.heard.push(`${Kind} ${subjects || Title}`);
       response.end();
     });

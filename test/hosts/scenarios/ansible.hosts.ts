@@ -45,7 +45,9 @@ step(
     await waitUntilHealthy(servers, [rpmHost]);
     expect(await rpmHost.run('rpm --query --queryformat %{VERSION} rollcall')).toBe(current.version);
 
-    expect(commandLines, 'the sampling sees the processes of the hosts').toMatch(/main\.js enroll/);
+    // These lines show that the sampling works.
+    expect(commandLines).toContain('ansible-playbook');
+    expect(commandLines).toContain('main.js enroll');
     const operatorTokens = await Promise.all(
       servers.map((host) => host.run('cat /etc/rollcall.d/operator.token')),
     );
@@ -158,9 +160,15 @@ function changedHosts(output: string): string[] {
 
 /** Samples the arguments of all processes, of Ansible and of the hosts, until `end` resolves. Resolves with one line for each. */
 async function commandLinesUntil(end: Promise<unknown>): Promise<string> {
+  // Other scenarios run at the same time, and do have tokens in their arguments. Their network namespaces tell them apart.
+  const namespaces = await Promise.all([
+    run(router.inside(['sh', '-c', 'ps -o netns= $$'])),
+    ...hosts.map((host) => host.run('ps -o netns= $$')),
+  ]);
   const lines = new Set<string>();
   do {
-    for (const line of (await run(['ps', '-e', '-ww', '-o', 'args='])).split('\n')) lines.add(line);
+    for (const line of (await run(['ps', '-e', '-ww', '-o', 'netns=,args='])).split('\n'))
+      if (namespaces.some((namespace) => line.startsWith(namespace))) lines.add(line);
   } while (await Promise.race([end.then(() => false), setTimeout(100, true)]));
   return [...lines].join('\n');
 }

@@ -145,14 +145,14 @@ step('the webhook and the subscriber hear that the service has failed', async ()
 
 step('they hear that a host has lost power', async () => {
   await branch.powerOff();
-  await expect.poll(() => webhook.heard).toContain('firing branch-1 serfHealth');
+  await expect.poll(() => webhook.heard).toContain('firing branch-1');
   expect(failuresIn(await eventsOfSubscriber())).toContain('node.failed branch-1 failed');
 });
 
 // The notifications of an incident arrive in order, so a repeated one would come before that of the recovery.
 step('after both have recovered, each failure was told exactly once, and nothing else', async () => {
   await branch.boot();
-  await expect.poll(() => webhook.heard).toContain('resolved branch-1 serfHealth');
+  await expect.poll(() => webhook.heard).toContain('resolved branch-1');
   await web.run(
     'systemctl reset-failed shop; systemd-run --unit=shop --working-directory=/srv python3 -m http.server 8080',
   );
@@ -161,8 +161,8 @@ step('after both have recovered, each failure was told exactly once, and nothing
 
   expect(webhook.heard).toEqual([
     'firing web-1 service:shop',
-    'firing branch-1 serfHealth',
-    'resolved branch-1 serfHealth',
+    'firing branch-1',
+    'resolved branch-1',
     'resolved web-1 service:shop',
   ]);
   expect(failuresIn(await eventsOfSubscriber())).toEqual([

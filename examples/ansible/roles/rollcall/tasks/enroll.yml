@@ -41,7 +41,20 @@
 
     - name: Create a join token for this host alone
       ansible.builtin.command:
-        argv: [rollcall, join-token, create, --role, "{{ rollcall_role }}", --uses, "1", --ttl, 10m, --description, "Ansible, for {{ inventory_hostname }}"]
+        argv:
+          [
+            rollcall,
+            join-token,
+            create,
+            --role,
+            "{{ rollcall_role }}",
+            --uses,
+            "1",
+            --ttl,
+            10m,
+            --description,
+            "Ansible, for {{ inventory_hostname }}",
+          ]
       delegate_to: "{{ rollcall_enrolled_servers | first | default(inventory_hostname) }}"
       register: rollcall_token
       changed_when: true
