@@ -53,7 +53,7 @@ export async function diagnose(config: AgentConfig, agent: RunningAgent | null):
   const subjects = {
     ...(ports && { ports }),
     ...(agent && { servers: examineServers(agent) }),
-    ...(reply && { servers: reply.then((answer) => [examineAdmission(config, answer)]) }),
+    ...(reply && { servers: reply.then(async (answer) => [await examineAdmission(config, answer)]) }),
     dns: joins.then(examineDns),
     network: network(),
     // Both listen on the ports of the agent.

@@ -3,7 +3,6 @@
 import { readFile } from 'node:fs/promises';
 import type { Admission } from '../../proto/enrollment/exchange.ts';
 import { inspectDataDir } from '../../proto/store/data-dir.ts';
-import { formatAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { enrollCopy, setupOf } from '../enrollment/advice.ts';
 import { askToRejoin, type Lockout, needsRepair } from '../enrollment/ask-to-rejoin.ts';
@@ -32,21 +31,18 @@ export async function askWithFiles(config: AgentConfig): Promise<Admission | Loc
 }
 
 /** The finding about the servers for an agent that is not running. */
-export function examineAdmission(config: AgentConfig, reply: Admission | Lockout): Result {
+export async function examineAdmission(config: AgentConfig, reply: Admission | Lockout): Promise<Result> {
   if (reply.outcome === 'lockedOut') {
     // A server may be the only one.
     const isMinor = config.server && !needsRepair(reply);
     return (isMinor ? warning : critical)(reply.message, reply.advice);
   }
-  const { memberAddress, server } = reply;
-  const { advertise, bind } = config;
-  if (
-    memberAddress === null ||
-    memberAddress === formatAddress({ ...advertise, port: advertise.port || bind.port })
-  )
-    return passing(`The server ${server} admits this host.`);
+  const { member, server } = reply;
+  // With the same node id it may be the agent of this host, also at another address. A copy takes a new id at its first start.
+  const nodeId = (await inspectDataDir(new RealDisk(), config.dataDir!))?.nodeId;
+  if (member === null || member.nodeId === nodeId) return passing(`The server ${server} admits this host.`);
   return critical(
-    `Another agent runs as ${config.nodeName} at ${memberAddress}, so one host is a copy of the other.`,
+    `Another agent runs as ${config.nodeName} at ${member.address}, so one host is a copy of the other.`,
     `On the copy, ${enrollCopy(setupOf(config))}.`,
   );
 }

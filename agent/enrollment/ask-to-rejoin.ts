@@ -18,6 +18,8 @@ export interface EnrolledHost extends HostSetup, Credentials {
   readonly datacenter: string;
   /** '' if the host has never reached a server. */
   readonly clusterId: string;
+  /** Of the gossip keys that the host has. Default: 0. */
+  readonly keyringVersion?: number;
 }
 
 /** If the servers give different reasons, the earliest in this list is told. An old address may belong to another cluster by now. */
@@ -41,8 +43,8 @@ export function needsRepair({ cause }: Lockout): boolean {
 }
 
 /**
- * Asks the servers at these RPC addresses in this order, until one with a leader answers. If none has a leader, the answer with the
- * newest keys counts. Never rejects.
+ * Asks the servers at these RPC addresses in this order, until one answers that has a leader and no older keys than this host. Of
+ * several answers, the one with the newest keys counts. Never rejects.
  */
 export async function askToRejoin(
   addresses: readonly string[],
@@ -61,7 +63,9 @@ export async function askToRejoin(
   for (const address of addresses) {
     if (decided.signal.aborted || signal?.aborted) break;
     const reply = ask(address, host, decided.signal).then((result) => {
-      if (result.outcome === 'admitted' && result.hasLeader) cancel();
+      const { keyringVersion = 0 } = host;
+      if (result.outcome === 'admitted' && result.hasLeader && result.keyringVersion >= keyringVersion)
+        cancel();
       return result;
     });
     pending.push(reply);
@@ -72,9 +76,15 @@ export async function askToRejoin(
   const lockouts = replies.filter((reply) => reply.outcome === 'lockedOut');
   const [best] = replies
     .filter((reply) => reply.outcome === 'admitted')
-    .sort((a, b) => Number(b.hasLeader) - Number(a.hasLeader) || b.keyringVersion - a.keyringVersion);
+    .sort((a, b) => b.keyringVersion - a.keyringVersion || Number(b.hasLeader) - Number(a.hasLeader));
   if (best !== undefined) return best;
   const [worst] = [...lockouts].sort((a, b) => causes.indexOf(a.cause) - causes.indexOf(b.cause));
+  const silent = lockouts.filter(({ cause }) => cause === 'unreachable');
+  // One address may have been given to another cluster while the own servers are only down.
+  if (worst?.cause === 'otherCluster' && silent.length > 0) {
+    const message = `${worst.message} No answer came from ${silent.map((each) => each.message).join(', ')}.`;
+    return { ...worst, message, advice: `If those servers still exist, start them. ${worst.advice}` };
+  }
   if (worst !== undefined && worst.cause !== 'unreachable') return worst;
   return ownCertificateProblem(host) ?? noServerAnswers(lockouts, host);
 }
@@ -136,10 +146,12 @@ function explainRefusal(
 }
 
 function otherCluster(address: string, host: EnrolledHost): Lockout {
+  const caution =
+    'If that server was set up anew by mistake, repair it and not this one, which may have the last copy of the cluster: keep a copy of this data directory in any case. ';
   return lockout(
     'otherCluster',
     `The server at ${address} belongs to another cluster than this host.`,
-    `If the cluster was set up again, enroll this host again: ${moveToNewCluster(host)}.`,
+    `${host.role === 'server' ? caution : ''}If the cluster was set up again, enroll this host again: ${moveToNewCluster(host)}.`,
   );
 }
 

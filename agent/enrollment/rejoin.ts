@@ -1,6 +1,6 @@
 /**
  * Brings an enrolled host back into its cluster when gossip cannot: the host was off during a key rotation, or the members that it
- * knew are gone. The agent asks the servers once after its start, and again and again while it is cut off. It then takes their
+ * knew are gone. The agent asks the servers after its start, and again and again while it is cut off. It then takes their
  * gossip keys, stores their addresses and joins them. If no server admits it, it logs the cause and the command that repairs it.
  */
 import type { Admission } from '../../proto/enrollment/exchange.ts';
@@ -41,6 +41,8 @@ export class Rejoin {
   readonly #ports: RejoinPorts;
   #logged: { readonly cause: Lockout['cause']; readonly atMs: number } | null = null;
   #lastSeenServers = '';
+  /** Whether a server with a leader has answered since the start. */
+  #isConfirmed = false;
 
   constructor(ports: RejoinPorts) {
     this.#ports = ports;
@@ -48,23 +50,22 @@ export class Rejoin {
 
   /** Runs until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, random, gossip, isCutOff } = this.#ports;
-    let retryMs = lookMs;
+    const { clock, random, gossip, isCutOff, serversInGossip } = this.#ports;
     // Also a host that is not cut off may have missed the last step of a rotation, and would keep accepting the old key.
+    const hasReason = () => isCutOff() || (!this.#isConfirmed && serversInGossip().length > 0);
+    let retryMs = lookMs;
     let isDue = true;
     await sleep(clock, lookMs * (0.5 + random.unit()), signal);
     while (!signal.aborted) {
-      const shouldAsk = isDue;
-      if (shouldAsk) await this.#attempt(signal);
+      if (isDue) await this.#attempt(signal);
       await this.#rememberNewServers();
-      const wasCutOff = isCutOff();
-      if (!wasCutOff) {
+      const hadReason = hasReason();
+      if (!hadReason) {
         retryMs = lookMs;
         this.#logged = null;
-      } else if (shouldAsk)
-        retryMs = Math.min(2 * retryMs, retryMsMax * scaleFactor(gossip.members().length));
-      await sleep(clock, wasCutOff ? retryMs * (0.5 + random.unit() / 2) : lookMs, signal);
-      isDue = wasCutOff && isCutOff();
+      } else if (isDue) retryMs = Math.min(2 * retryMs, retryMsMax * scaleFactor(gossip.members().length));
+      await sleep(clock, hadReason ? retryMs * (0.5 + random.unit() / 2) : lookMs, signal);
+      isDue = hadReason && hasReason();
     }
   }
 
@@ -79,7 +80,10 @@ export class Rejoin {
     }
     try {
       // A key operation that has arrived in the meantime is newer than the answer.
-      if (gossip.ring() === before) await this.#takeKeys(reply, before);
+      if (gossip.ring() === before) {
+        await this.#takeKeys(reply, before);
+        this.#isConfirmed ||= reply.hasLeader;
+      }
       const addresses = reply.servers.map(({ rpc }) => rpc);
       await this.#storeServers(addresses, reply.hasLeader ? 'replace' : 'add');
       if (isCutOff()) await gossip.join(reply.servers.map((server) => server.gossip));
@@ -89,7 +93,7 @@ export class Rejoin {
   }
 
   async #takeKeys(admission: Admission, own: KeyringCopy): Promise<void> {
-    if (!hasCurrentKeys(admission, own)) return;
+    if (!hasCurrentKeys(admission, own, this.#ports.isCutOff())) return;
     const { gossipKeys, keyringVersion, server } = admission;
     await this.#ports.gossip.replaceKeyring(gossipKeys, keyringVersion);
     if (gossipKeys.join() !== own.keys.map(keyToBase64).join())
@@ -124,14 +128,15 @@ export class Rejoin {
 
 /**
  * Whether the keys of the server should replace those of this host. The newer keys win, because a server may have missed a rotation
- * too. But if the two sides cannot talk to each other, a server with a leader wins with older keys as well: the servers were then
- * restored from a backup, and the newer keys are of no use.
+ * too. But a host that is cut off also takes older keys, if it cannot talk to a server that has a leader and no server has newer ones:
+ * the servers were then restored from a backup.
  */
-export function hasCurrentKeys(
+function hasCurrentKeys(
   { gossipKeys, keyringVersion, hasLeader }: Admission,
   own: KeyringCopy,
+  isCutOff: boolean,
 ): boolean {
   const ownKeys = own.keys.map(keyToBase64);
   const canTalk = gossipKeys.includes(ownKeys[0]!) && ownKeys.includes(gossipKeys[0]!);
-  return keyringVersion > own.version || (hasLeader && !canTalk);
+  return keyringVersion > own.version || (isCutOff && hasLeader && !canTalk);
 }

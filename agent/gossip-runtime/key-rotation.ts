@@ -10,12 +10,14 @@
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
+import { formatAddress } from '../../proto/text/address.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { keyFromBase64, keyToBase64 } from '../gossip/keyring.ts';
 import type { Member } from '../gossip/membership.ts';
 import type { KeyOperation } from '../gossip/serf/internal-queries.ts';
 import type { KeyReport } from '../gossip/serf/key-manager.ts';
 import type { StoredValue } from '../local/registrations.ts';
+import { serverAddressFromTags } from './member-tags.ts';
 
 /** A running or interrupted rotation. */
 export interface SavedRotation {
@@ -32,11 +34,11 @@ export interface KeyRotationPorts {
   readonly clock: Clock;
   readonly random: Random;
   keys(operation: KeyOperation, key: string): Promise<KeyReport>;
-  members(): ReadonlyArray<Pick<Member, 'name' | 'state' | 'tags'>>;
+  members(): ReadonlyArray<Pick<Member, 'name' | 'state' | 'tags' | 'address'>>;
   /** Whether the cluster was set up with `rollcall init`. */
   readonly isEnrolled: boolean;
-  /** Never rejects. */
-  hasLeader(): Promise<boolean>;
+  /** RPC addresses of the servers that vote; none if no server answers. Never rejects. */
+  voters(): Promise<readonly string[]>;
   /** `null` when no rotation is running or interrupted. */
   readonly saved: StoredValue<SavedRotation | null>;
 }
@@ -179,7 +181,7 @@ export class KeyRotation {
     const missing = missingResponses(report);
     if (missing === '' && next === null) return null;
     const waitingFor =
-      missing || (heldByAll || next!.operation === 'install' ? '' : await this.#reasonToWait());
+      missing || (heldByAll || next!.operation === 'install' ? '' : await this.#reasonToWait(report));
     this.#status = { ...this.#status, step: next?.operation ?? this.#status.step, reason: waitingFor };
     if (waitingFor !== '') return '';
     const problem = missingResponses(await this.#ports.keys(next!.operation, next!.key));
@@ -188,10 +190,18 @@ export class KeyRotation {
   }
 
   /** '' if the old key can be given up without locking out a failed member. */
-  async #reasonToWait(): Promise<string> {
-    const { members, isEnrolled, hasLeader } = this.#ports;
-    // A majority of the servers that returns with the old key would bring that key back.
-    if (isEnrolled && !(await hasLeader())) return 'waiting for a leader: start a majority of the servers';
+  async #reasonToWait({ rings }: KeyReport): Promise<string> {
+    const { members, isEnrolled, voters } = this.#ports;
+    if (isEnrolled) {
+      const all = await voters();
+      const takingPart = members().filter((member) => {
+        const server = Object.hasOwn(rings, member.name) ? serverAddressFromTags(member) : null;
+        return server !== null && all.includes(formatAddress(server.rpc));
+      });
+      // Otherwise the other servers could form a quorum with the old key, and hand that key out again.
+      if (2 * takingPart.length <= all.length)
+        return 'waiting for a majority of the servers: start them, and see `rollcall doctor` if they are running';
+    }
     const failed = members()
       .filter((member) => member.state === 'failed' && !this.#fetchesKey(member))
       .map(({ name }) => name);

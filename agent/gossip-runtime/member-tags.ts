@@ -54,7 +54,7 @@ export interface ServerTag {
 }
 
 /** Null for a member that is not a rollcall server. */
-export function serverAddressFromTags(member: Member): ServerTag | null {
+export function serverAddressFromTags(member: Pick<Member, 'tags' | 'address'>): ServerTag | null {
   const port = Number(member.tags.rc_port);
   if (!Number.isInteger(port) || port < 1 || port > 65_535) return null;
   const expect = Number(member.tags.rc_expect);

@@ -35,6 +35,13 @@ mkdir -p "%{buildroot}"
 cp -al "%{rollcall_files}/." "%{buildroot}"
 
 # In these scripts, $1 is the number of versions that are installed afterwards: 0 for a removal, 1 for a first installation.
+%pre
+# The unit of the tarball would override that of this package.
+if [ "$1" = 1 ] && [ -e /usr/lib/rollcall/install ]; then
+  echo 'rollcall is installed from the tarball. Run `/usr/lib/rollcall/install --remove` first; it keeps the configuration and the data.' >&2
+  exit 1
+fi
+
 %post
 if [ "$1" = 1 ]; then
   /usr/lib/rollcall/setup --print-next-steps

@@ -48,10 +48,10 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     keys: (operation, key) => gossip.keys(operation, key),
     members: () => gossip.members(),
     isEnrolled: config.enrollment !== null,
-    hasLeader: () =>
+    voters: () =>
       rpc.call('status', {}, { timeoutMs: 3_000 }).then(
-        ({ leaderName }) => Boolean(leaderName),
-        () => false,
+        ({ peers }) => peers,
+        () => [],
       ),
   });
   running.onStop(() => keyRotation.halt());

@@ -67,6 +67,7 @@ export async function askServers(
     ...certificate!.credentials(),
     node: config.nodeName,
     datacenter: config.datacenter,
+    keyringVersion: parts.gossip.ring().version,
     clusterId: folder.meta.clusterId ?? '',
   };
   return askToRejoin(addressesToAsk(current.config, known), enrolled, signal);

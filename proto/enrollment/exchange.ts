@@ -78,8 +78,8 @@ export interface Admission {
   readonly keyringVersion: number;
   /** Without the asking host itself. */
   readonly servers: readonly ServerAddresses[];
-  /** The gossip address of the running member that has the name of the asking host; null if there is none. */
-  readonly memberAddress: string | null;
+  /** The running member that has the name of the asking host, with its gossip address; null if there is none. */
+  readonly member: { readonly nodeId: string; readonly address: string } | null;
 }
 
 /**

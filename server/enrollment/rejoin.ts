@@ -4,15 +4,10 @@
  *
  * A removed host must not get a new key, and this server may not have heard of the removal yet. So the leader is asked. Without a
  * leader, this server gives a client agent only the keys that it had under its last leader: newer keys may be from a rotation after
- * a removal that it has missed. Another server gets the keys in any case. That server has the key of the CA, and may be needed
- * for a quorum.
+ * a removal that it has missed. Another server gets newer keys too, and also before Raft runs here: that server has the
+ * key of the CA anyway, and may be needed for a quorum.
  */
-import type {
-  RejoinAnswer,
-  RejoinRefusal,
-  RejoinRequest,
-  ServerAddresses,
-} from '../../proto/enrollment/exchange.ts';
+import type { RejoinAnswer, RejoinRequest, ServerAddresses } from '../../proto/enrollment/exchange.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
@@ -54,11 +49,17 @@ export async function answerRejoin(
   const hasLeader = ports.hasLeader();
   try {
     const host = { node, publicKey: certificate.publicKey };
-    const refusal =
-      clusterRefusal(ports, request, certificate) ??
-      (hasLeader
-        ? (await ports.rpc().call('enrollment.confirm', host)).refusal
-        : refusalWithoutLeader(ports, host, certificate));
+    const state = ports.state();
+    const own = state && rejoinRefusalOf(state, host);
+    // A removal is final, so a removed host cannot keep the leader busy.
+    if (own === 'removed') return { outcome: own };
+    if (!isSameCluster(ports, request, certificate)) return { outcome: 'otherCluster' };
+    if (!hasLeader) {
+      const mayAnswer =
+        own === null && (certificate.isServer || (state !== null && ports.hadLeaderWithKeys()));
+      if (!mayAnswer) return { outcome: 'unavailable', message: 'it has no leader' };
+    }
+    const refusal = hasLeader ? (await ports.rpc().call('enrollment.confirm', host)).refusal : null;
     if (refusal !== null) return { outcome: refusal };
   } catch (error) {
     if (!isExpected(error)) throw error;
@@ -72,7 +73,7 @@ export async function answerRejoin(
     gossipKeys: keys.map((key) => Buffer.from(key).toString('base64')),
     keyringVersion: version,
     servers: otherServers(ports, node),
-    memberAddress: member === undefined ? null : formatAddress(member),
+    member: member === undefined ? null : { nodeId: member.id, address: formatAddress(member) },
   };
 }
 
@@ -89,26 +90,12 @@ export function otherServers({ gossip, isServer }: RejoinPorts, node: string): S
 }
 
 /** As in the RPC handshake, client agents follow a cluster through a recovery of the quorum, and servers do not. */
-function clusterRefusal(
+function isSameCluster(
   ports: RejoinPorts,
   { clusterId }: RejoinRequest,
   { isServer }: PeerCertificate,
-): RejoinRefusal | null {
+): boolean {
   const cluster = ports.cluster();
   if (cluster === null) throw new ExpectedError('NO_LEADER', 'this server is in no cluster yet');
-  const accepted = ['', cluster.clusterId, ...(isServer ? [] : (cluster.formerly ?? []))];
-  return accepted.includes(clusterId) ? null : 'otherCluster';
-}
-
-/** Throws NO_LEADER if only a leader can decide. */
-function refusalWithoutLeader(
-  ports: RejoinPorts,
-  host: { node: string; publicKey: string },
-  { isServer }: PeerCertificate,
-): RejoinRefusal | null {
-  const state = ports.state();
-  const refusal = state === null ? 'notEnrolled' : rejoinRefusalOf(state, host);
-  if (refusal === 'removed') return refusal;
-  if (isServer || (refusal === null && ports.hadLeaderWithKeys())) return null;
-  throw new ExpectedError('NO_LEADER', 'it has no leader');
+  return ['', cluster.clusterId, ...(isServer ? [] : (cluster.formerly ?? []))].includes(clusterId);
 }

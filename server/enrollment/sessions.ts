@@ -4,6 +4,8 @@ import {
   type Answer,
   type Greeting,
   type Refusal,
+  type RejoinAnswer,
+  type RejoinRequest,
   readMessage,
   sendMessage,
 } from '../../proto/enrollment/exchange.ts';
@@ -60,10 +62,7 @@ export class EnrollmentSessions {
       const request = await readMessage(stream);
       timer.cancel();
       const rejoin = rejoinRequest.safeParse(request).data;
-      const answer = rejoin
-        ? answerRejoin(this.#ports, rejoin, stream.certificate?.() ?? null)
-        : this.#answer(request, stream);
-      sendMessage(stream, await answer);
+      sendMessage(stream, await (rejoin ? this.#rejoin(rejoin, stream) : this.#answer(request, stream)));
       stream.end();
     } catch (error) {
       // Each host closes its first connections after the greeting.
@@ -91,6 +90,17 @@ export class EnrollmentSessions {
     const refusal = known && refusalOf(known, params, clock.wallMs());
     if (refusal?.outcome === 'refused') return refusal;
     return (await rpc().call('enrollment.enroll', params)).refusal;
+  }
+
+  async #rejoin(request: RejoinRequest, stream: ByteStream): Promise<RejoinAnswer> {
+    const { remote } = stream;
+    const shown = stream.certificate?.() ?? null;
+    const answer = await answerRejoin(this.#ports, request, shown);
+    if (answer.outcome === 'removed' && !this.#isStopped) {
+      const text = `${shown!.enrolledAs} (${remote.host}): it asked for the gossip key, but was removed from the cluster`;
+      this.#refusals.add(remote.host, text);
+    }
+    return answer;
   }
 
   async #answer(message: unknown, stream: ByteStream): Promise<Answer> {

@@ -1,6 +1,6 @@
 /** An enrolled host that has lost contact with its cluster returns by itself, or says what repairs it. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
@@ -101,7 +101,7 @@ test('a server without a leader gives the key to an enrolled host, but not to a 
   const advice = /web-2 was removed from the cluster.*`rollcall enroll TOKEN`/s;
   await expect.poll(stolen.log).toMatch(advice);
   expect(await stolen.run('doctor')).toMatch(advice);
-  expect(await stolen.run('keyring', 'list')).not.toContain(keysOf(s1)[0]);
+  expect(existsSync(`${stolen.home}/data/local/gossip.keyring`)).toBe(false);
   expect(stolen.log()).not.toContain('got the current gossip key');
 });
 
@@ -178,6 +178,9 @@ test('`enroll` and `doctor` say so when the servers cannot reach the advertised 
   expect(await web.enroll(s1, 'client', '--advertise', '127.0.0.9')).toMatch(finding);
   web.start();
   await expect.poll(() => web.run('doctor')).toMatch(finding);
+  // Until the restart, the agent at the old address is no copy of this host.
+  await web.enroll(s1, 'client', '--advertise', '127.0.0.1');
+  expect(await web.run('doctor', '--config', `${web.home}/etc`)).toMatch(/passing +servers/);
 });
 
 test('an agent that was started before `enroll` logs that it is alone, and joins after a restart', async () => {
@@ -190,6 +193,20 @@ test('an agent that was started before `enroll` logs that it is alone, and joins
   web.start();
   await expectState(s1, 'web-1', 'alive');
 });
+
+test.runIf(process.geteuid?.() === 0)(
+  'as root, `doctor` reads the data directory only with the rights of its owner',
+  async () => {
+    const web = await hosts.add('web-1');
+    await web.enroll(s1);
+    const token = `${web.home}/data/enrollment/agent.token`;
+    execFileSync('sh', [
+      '-c',
+      `chmod 755 ${web.home}/.. ${web.home}; chown -R 65534 ${web.home}/data; chown 0 ${token}`,
+    ]);
+    expect(await web.run('doctor')).toMatch(/critical +config .*agent\.token/s);
+  },
+);
 
 describeWithPeers('with a wrong clock', ['faketime'], () => {
   test('a host that boots in 1970 names its clock', async () => {

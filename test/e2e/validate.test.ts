@@ -3,7 +3,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -112,4 +112,14 @@ test.runIf(process.getuid?.() === 0).each([
   const { status, text } = rollcall('validate', 'etc');
   expect([status, text]).toEqual([1, expect.stringMatching(reason)]);
   expect(text).not.toContain('encrypt');
+});
+
+test('a data directory that the unit makes read-only is an error for a server, also with a further file', () => {
+  const start = 'ExecStart=/usr/bin/rollcall agent --server --data-dir FOLDER/data --config FOLDER/etc';
+  write('units/rollcall.service', `[Service]\nUser=${userInfo().username}\nProtectSystem=strict\n${start}`);
+  write('new.yaml', 'node_name: s1');
+  const refusal = { status: 1, text: expect.stringContaining('read-only for the service') };
+  expect(rollcall('validate', 'etc', 'new.yaml')).toEqual(refusal);
+  write('units/rollcall.service.d/data.conf', '[Service]\nReadWritePaths=-FOLDER');
+  expect(rollcall('validate', 'etc', 'new.yaml').status).toBe(0);
 });

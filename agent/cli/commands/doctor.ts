@@ -1,7 +1,8 @@
 /** `rollcall doctor`: prints the findings of a running agent, or examines this host for a configuration. */
 
+import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
-import { loadConfigInChild } from '../../config/load-in-child.ts';
+import { type LoadRequest, loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { critical, type Diagnosis, type Finding, warning } from '../../doctor/finding.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
@@ -11,11 +12,12 @@ import { adviceFor } from '../output/advice.ts';
 import { paintStatus } from '../output/colors.ts';
 import { wrap } from '../output/width.ts';
 import { type Display, Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
 import { requestOf, withAgentFlags } from './agent.ts';
 
 const help = `
 Without options, the running agent examines itself. If the agent of an enrolled host does not answer, this command examines the host.
-For another agent that does not start, run this command as its user and with its options:
+For another agent that does not start, run this command with sudo or as its user, and with its options:
   rollcall doctor --config /etc/rollcall.d --data-dir /var/lib/rollcall
 The exit code is 1 if a finding is critical.`;
 
@@ -30,7 +32,7 @@ export function command(io: Io): Command {
     .action(async (options: SharedOptions) => {
       const flags = Object.entries(options).filter(([name]) => agentFlags.includes(name));
       const diagnosis = await io.progress('Examining the host and its connections', () =>
-        flags.length > 0 ? examineHost(Object.fromEntries(flags)) : askAgent(options, io),
+        flags.length > 0 ? examineHost(Object.fromEntries(flags), io) : askAgent(options, io),
       );
       if (options.format === 'json') await printJson(io, diagnosis);
       else await io.print(formatDiagnosis(diagnosis, io.display));
@@ -47,7 +49,7 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
     const configDir = error instanceof HttpError ? undefined : findEnrolledConfig(api.base, io);
     // The agent of an enrolled host may not start at all, for example because the host was removed.
     if (configDir !== undefined) {
-      const { Node, Findings } = await examineHost({ config: [configDir] });
+      const { Node, Findings } = await examineHost({ config: [configDir] }, io);
       return { Node, Findings: [{ Subject: 'agent', ...critical(error.message, '') }, ...Findings] };
     }
     const local =
@@ -60,16 +62,37 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
   }
 }
 
-async function examineHost(flags: Parameters<typeof requestOf>[0]): Promise<Diagnosis> {
-  const { config, problems } = await loadConfigInChild(requestOf(flags));
+async function examineHost(flags: Parameters<typeof requestOf>[0], io: Io): Promise<Diagnosis> {
+  // Loaded first, because the user of the agent may not be able to read this program.
+  const { diagnose } = await import('../../doctor/diagnose.ts');
+  const { config, problems } = await loadAsAgent(requestOf(flags), io);
   const found = problems.map((problem) => ({
     Subject: 'config',
     ...(problem.level === 'error' ? critical : warning)(formatProblem(problem), ''),
   }));
   if (config === null) return { Node: '', Findings: found };
-  const { diagnose } = await import('../../doctor/diagnose.ts');
   const { Node, Findings } = await diagnose(config, null);
   return { Node, Findings: [...found, ...Findings] };
+}
+
+/**
+ * Root first becomes the user of the agent, for good. The findings then apply to that user. Also, that user controls the data
+ * directory, and must not get root to follow a link there and to send a private file as the token of the agent.
+ */
+async function loadAsAgent(request: LoadRequest, io: Io) {
+  const service = await serviceWith(request.paths, io);
+  if (service?.isWhole && becomeServiceUser(service.unit)) {
+    const flags = { ...service.request.flags, ...request.flags };
+    return loadConfig({ ...service.request, flags }, hostOfService(service.unit));
+  }
+  const loaded = await loadConfig(request);
+  const dataDir = process.geteuid?.() === 0 ? loaded.config?.dataDir : null;
+  const owner = dataDir ? await stat(dataDir).catch(() => null) : null;
+  if (!owner?.uid) return loaded;
+  process.setgroups!([owner.gid]);
+  process.setgid!(owner.gid);
+  process.setuid!(owner.uid);
+  return loadConfig(request);
 }
 
 function formatDiagnosis({ Node, Findings }: Diagnosis, display: Display): string {

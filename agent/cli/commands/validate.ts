@@ -10,7 +10,7 @@ import { type HostFacts, thisHost } from '../../config/sources/host-addresses.ts
 import { valueAt } from '../../config/sources/source-tree.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
-import { becomeServiceUser, readingCredentials, serviceWith } from '../validate/as-service.ts';
+import { becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
 import type { ServiceUnit } from '../validate/service-unit.ts';
 import { reportStartProblems } from '../validate/start-problems.ts';
 import { withAgentFlags } from './agent.ts';
@@ -73,10 +73,9 @@ async function planFor(given: LoadRequest, io: Io): Promise<Plan> {
     const { unit, request, isWhole } = service;
     if (!becomeServiceUser(unit))
       return { request: asPart, host, note: `${partialNote}: use sudo to check as the user ${unit.user}.` };
-    const { env, workingDirectory } = unit;
     return {
       request: isWhole ? { ...request, flags: { ...request.flags, ...given.flags } } : asPart,
-      host: { ...host, env, folder: workingDirectory, read: readingCredentials(unit) },
+      host: hostOfService(unit),
       unit,
       note: isWhole
         ? `Checked as rollcall.service would start, with the user ${unit.user}.`
@@ -107,8 +106,12 @@ async function examine({ request, host, unit }: Plan) {
   const dataDir = [unknownDataDir, ...createdBySystemd].includes(config.dataDir ?? '')
     ? null
     : config.dataDir;
-  const mayUseLowPorts = unit?.mayUseLowPorts ?? false;
-  await reportStartProblems({ ...config, dataDir }, { read: host.read ?? readText, mayUseLowPorts }, ofStart);
+  const options = {
+    read: host.read ?? readText,
+    mayUseLowPorts: unit?.mayUseLowPorts ?? false,
+    writableFolders: unit?.writableFolders ?? null,
+  };
+  await reportStartProblems({ ...config, dataDir }, options, ofStart);
   return { problems: [...problems, ...ofStart.sorted([])], files };
 }
 

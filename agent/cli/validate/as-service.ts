@@ -1,4 +1,4 @@
-/** Lets `rollcall validate` see the files as the systemd service would. */
+/** Lets `rollcall validate` and `rollcall doctor` see the files as the systemd service would. */
 import { execFileSync } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
 import { userInfo } from 'node:os';
@@ -8,19 +8,20 @@ import { messageOf } from '../../../proto/errors.ts';
 import type { LoadRequest } from '../../config/load.ts';
 import type { ReadText } from '../../config/sources/files.ts';
 import { readText } from '../../config/sources/files.ts';
+import { type HostFacts, thisHost } from '../../config/sources/host-addresses.ts';
 import { requestOf, withAgentFlags } from '../commands/agent.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import { credentialsFolder, readServiceUnit, type ServiceUnit } from './service-unit.ts';
 
 export interface Service {
   readonly unit: ServiceUnit;
-  /** What the agent of the service loads. */
+  /** What the agent of the service loads, and the other paths of the command. */
   readonly request: LoadRequest;
   /** Whether the paths of the command are the whole configuration of the service, and not only some of its files. */
   readonly isWhole: boolean;
 }
 
-/** Null unless all `paths` belong to the configuration of the installed service. */
+/** Null unless one of `paths` belongs to the configuration of the installed service. */
 export async function serviceWith(
   paths: readonly string[],
   { env }: Pick<Io, 'env'>,
@@ -39,12 +40,15 @@ export async function serviceWith(
   const { paths: relative, flags } = requestOf(parser.opts());
   const request = { paths: relative.map((path) => resolve(unit.workingDirectory, path)), flags };
   const [own, given] = await Promise.all([realPaths(request.paths), realPaths(paths)]);
-  if (!given.every((path) => own.some((each) => path === each || path.startsWith(`${each}/`)))) return null;
+  const isOwn = (path: string) => own.some((each) => path === each || path.startsWith(`${each}/`));
+  if (!given.some(isOwn)) return null;
   if (wrongOption !== undefined)
     throw new Exit(
       exitFailed,
       `ExecStart of rollcall.service is wrong: ${messageOf(wrongOption).replace(/^error: /, '')}`,
     );
+  // Such as a new file that is to be copied into the configuration directory.
+  request.paths.push(...given.filter((path) => !isOwn(path)));
   return { unit, request, isWhole: given.some((path) => own.includes(path)) };
 }
 
@@ -77,8 +81,13 @@ export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceU
   }
 }
 
+/** This host with the environment, the working directory and the credentials of the service. */
+export function hostOfService(unit: ServiceUnit): HostFacts {
+  return { ...thisHost(), env: unit.env, folder: unit.workingDirectory, read: readingCredentials(unit) };
+}
+
 /** Reads files as the service would at its next start, when systemd has copied the credentials anew. */
-export function readingCredentials({ credentials }: ServiceUnit): ReadText {
+function readingCredentials({ credentials }: ServiceUnit): ReadText {
   return async (path) => {
     if (!path.startsWith(`${credentialsFolder}/`)) return readText(path);
     const text = credentials.get(path);

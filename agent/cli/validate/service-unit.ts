@@ -17,6 +17,8 @@ export interface ServiceUnit {
   readonly workingDirectory: string;
   /** The folders that systemd creates for the service at its start. */
   readonly stateDirectories: readonly string[];
+  /** With `ProtectSystem=strict`, the service can write only below these folders. Null without that setting. */
+  readonly writableFolders: readonly string[] | null;
   readonly env: Readonly<Record<string, string>>;
   /** The content of each credential that this process can read, by the path that it has while the service runs. */
   readonly credentials: ReadonlyMap<string, string>;
@@ -56,15 +58,29 @@ export async function readServiceUnit(
   const serviceEnv = await environmentOf(all, user);
   const words = wordsOf(last('ExecStart')).flatMap((word) => expandVariables(word, serviceEnv));
   if (!words.includes('agent')) return null;
+  const foldersOf = (key: string, parent: string) =>
+    all(key)
+      .flatMap(wordsOf)
+      .map((name) => join(parent, name.replace(/^[-+]+/, '')));
+  const stateDirectories = foldersOf('StateDirectory', '/var/lib');
+  const writable = [
+    ...stateDirectories,
+    ...foldersOf('RuntimeDirectory', '/run'),
+    ...foldersOf('CacheDirectory', '/var/cache'),
+    ...foldersOf('LogsDirectory', '/var/log'),
+    ...foldersOf('ReadWritePaths', '/'),
+    // SOURCE[:DESTINATION[:OPTIONS]]
+    ...foldersOf('BindPaths', '/').map((bind) => bind.split(':')[1] ?? bind),
+    '/dev',
+  ];
   return {
     args: words.slice(words.indexOf('agent') + 1),
     user,
     group: last('Group'),
     supplementaryGroups: all('SupplementaryGroups').flatMap(wordsOf),
     workingDirectory: last('WorkingDirectory').replace(/^-/, '') || '/',
-    stateDirectories: all('StateDirectory')
-      .flatMap(wordsOf)
-      .map((name) => join('/var/lib', name)),
+    stateDirectories,
+    writableFolders: last('ProtectSystem') === 'strict' ? writable : null,
     env: serviceEnv,
     credentials: await credentialsOf(all),
     mayUseLowPorts: all('AmbientCapabilities').some((value) => /CAP_NET_BIND_SERVICE/i.test(value)),

@@ -2,7 +2,7 @@
  * Finds what would stop an agent after it has loaded a valid configuration: certificates, keys, the data directory and ports. It calls
  * the functions that the start calls, but writes nothing.
  */
-import { access, constants, readdir, stat } from 'node:fs/promises';
+import { access, constants, readdir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
 import { inspectDataDir, subfolders } from '../../../proto/store/data-dir.ts';
@@ -22,6 +22,8 @@ export interface StartOptions {
   readonly read: ReadText;
   /** The agent will have a capability for ports below 1024 that this process lacks. */
   readonly mayUseLowPorts: boolean;
+  /** See `ServiceUnit`. */
+  readonly writableFolders: readonly string[] | null;
 }
 
 const at = { file: 'start', line: 0, column: 0 };
@@ -29,7 +31,7 @@ const at = { file: 'start', line: 0, column: 0 };
 /** `config.dataDir` is null if the agent has none, or if it is unknown. */
 export async function reportStartProblems(
   config: AgentConfig,
-  { read, mayUseLowPorts }: StartOptions,
+  { read, mayUseLowPorts, writableFolders }: StartOptions,
   problems: Problems,
 ): Promise<void> {
   const { dataDir } = config;
@@ -40,6 +42,10 @@ export async function reportStartProblems(
   if (dataDir !== null) {
     await attempt(examineDataDir(config, dataDir, problems));
     await attempt(savedKeys(config));
+    if (writableFolders !== null && !(await isBelowOneOf(dataDir, writableFolders))) {
+      const text = `${dataDir} is read-only for the service (ProtectSystem=strict): add ReadWritePaths=${dataDir} with \`systemctl edit rollcall\``;
+      problems[config.server ? 'error' : 'warning'](at, [], text);
+    }
   }
   // The ports may be those of the very agent that is to be restarted.
   const mayBeRunning = dataDir === null || (await lockOwner(dataDir)) !== null;
@@ -79,6 +85,12 @@ async function examineDataDir(
   }
   if (await stat(dataDir).catch(() => null))
     await inspectDataDir(new RealDisk(), dataDir, nodeId ?? undefined);
+}
+
+async function isBelowOneOf(path: string, folders: readonly string[]): Promise<boolean> {
+  const real = async (each: string) => join(await realpath(each).catch(() => each), '/');
+  const own = await real(path);
+  return (await Promise.all(folders.map(real))).some((folder) => own.startsWith(folder));
 }
 
 async function firstDenied(paths: readonly string[], mode: number): Promise<string | undefined> {

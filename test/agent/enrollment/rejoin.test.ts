@@ -25,7 +25,7 @@ function admission(gossipKeys: string[], keyringVersion: number, hasLeader: bool
     gossipKeys,
     keyringVersion,
     servers,
-    memberAddress: null,
+    member: null,
   };
 }
 
@@ -36,6 +36,8 @@ function start(keys: string[], version: number, reply: Admission | Lockout) {
     isCutOff: true,
     list: ['s1:8300'] as readonly string[],
     asked: 0,
+    reply,
+    serversInGossip: [] as string[],
     whileAsking() {},
     lines: [] as string[],
   };
@@ -53,7 +55,7 @@ function start(keys: string[], version: number, reply: Admission | Lockout) {
       },
     },
     isCutOff: () => host.isCutOff,
-    serversInGossip: () => [],
+    serversInGossip: () => host.serversInGossip,
     readServers: async () => host.list,
     writeServers: async (list) => {
       host.list = list;
@@ -61,7 +63,7 @@ function start(keys: string[], version: number, reply: Admission | Lockout) {
     ask: async () => {
       host.asked += 1;
       host.whileAsking();
-      return reply;
+      return host.reply;
     },
   });
   const stop = startTask((signal) => rejoin.run(signal));
@@ -87,6 +89,24 @@ test.each([
   expect(keys()).toEqual(expected);
 });
 
+test('a host that is connected does not take older keys from a server that has missed a rotation', async () => {
+  const { clock, host, keys } = start([b], 9, admission([a], 3, true));
+  host.isCutOff = false;
+  await clock.settleFor(10_000);
+  expect(keys()).toEqual([b]);
+});
+
+test('a host that has missed the removal of a key asks until a server with a leader has answered', async () => {
+  const { clock, host, keys } = start([b, a], 8, noServer);
+  Object.assign(host, { isCutOff: false, serversInGossip: ['s2:8300'] });
+  await clock.settleFor(30_000);
+  host.reply = admission([b], 9, true);
+  await clock.settleFor(10_000);
+  const { asked } = host;
+  await clock.settleFor(600_000);
+  expect([keys(), host.asked]).toEqual([[b], asked]);
+});
+
 test('a key operation that arrives during the question is not undone', async () => {
   const { clock, host, keys } = start([a], 0, admission([a], 3, true));
   host.isCutOff = false;
@@ -108,7 +128,7 @@ test('only a server with a leader removes addresses from the list', async () => 
   }
 });
 
-test('a connected host asks once after its start, and again only when it stays cut off', async () => {
+test('the only server asks once after its start, and again only when it stays cut off', async () => {
   const { clock, host } = start([a], 0, noServer);
   host.isCutOff = false;
   await clock.settleFor(600_000);

@@ -8,7 +8,10 @@ import { SeededRandom } from '../../sim/machine/random.ts';
 const old = Buffer.alloc(32, 1).toString('base64');
 const target = Buffer.alloc(32, 2).toString('base64');
 
-const tagsOf = (name: string): Record<string, string> => (name === 'consul' ? {} : { rc_gossip: '1' });
+function tagsOf(name: string): Record<string, string> {
+  if (name === 'consul') return {};
+  return /^s\d/.test(name) ? { rc_gossip: '1', rc_port: '8300' } : { rc_gossip: '1' };
+}
 
 /** Members with their keyrings. */
 class Cluster {
@@ -16,7 +19,6 @@ class Cluster {
   readonly away = new Set<string>();
   readonly failed = new Set<string>();
   readonly left = new Set<string>();
-  hasLeader = true;
   readonly operations: string[] = [];
   readonly clock = new VirtualClock();
   readonly stored: { value: SavedRotation | null | undefined } = { value: undefined };
@@ -33,12 +35,15 @@ class Cluster {
       clock: this.clock,
       random: new SeededRandom('keys'),
       keys: async (operation, key) => this.ask(operation, key),
-      members: () => [
-        ...[...this.failed].map((name) => ({ name, state: 'failed' as const, tags: tagsOf(name) })),
-        ...[...this.left].map((name) => ({ name, state: 'left' as const, tags: tagsOf(name) })),
-      ],
+      members: () =>
+        [...new Set([...this.rings.keys(), ...this.failed, ...this.left])].map((name) => ({
+          name,
+          state: this.failed.has(name) ? 'failed' : this.left.has(name) ? 'left' : 'alive',
+          tags: tagsOf(name),
+          address: { host: name, port: 8301 },
+        })),
       isEnrolled,
-      hasLeader: async () => this.hasLeader,
+      voters: async () => ['s1:8300', 's2:8300', 's3:8300'],
       saved: {
         read: () => this.stored.value,
         write: (value) => {
@@ -144,22 +149,21 @@ test('a member that was shut down is named, because it will be locked out', asyn
   });
 });
 
-test('an enrolled cluster waits for a leader and for a failed agent of Consul, but not for an enrolled host', async () => {
-  const cluster = new Cluster(['a', 'b']);
+test('an enrolled cluster waits for a majority of the servers and for a failed agent of Consul, but not for other hosts', async () => {
+  const cluster = new Cluster(['s1', 's2', 's3']);
   cluster.rotation = cluster.agent(true);
-  cluster.hasLeader = false;
-  cluster.failed.add('web').add('consul');
+  cluster.failed.add('s2').add('s3').add('web').add('consul');
   await cluster.rotation.start(target);
   await cluster.clock.settleFor(10_000);
-  expect(cluster.rotation.status().reason).toContain('waiting for a leader');
-  cluster.hasLeader = true;
+  expect(cluster.rotation.status().reason).toContain('waiting for a majority');
+  cluster.failed.delete('s2');
   await cluster.clock.settleFor(10_000);
   expect(cluster.rotation.status().reason).toContain('without the new key: consul (');
   cluster.failed.delete('consul');
   await cluster.clock.settleFor(2_000);
   expect(cluster.rotation.status()).toMatchObject({
     state: 'done',
-    reason: expect.stringContaining('Not running: web.'),
+    reason: expect.stringContaining('Not running: s3, web.'),
   });
 });
 

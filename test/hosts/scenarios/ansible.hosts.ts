@@ -80,7 +80,12 @@ step('it upgrades no server while another one is down', async () => {
   expect(output).toContain('Unhealthy servers: server-3.');
   expect(exitCode).toBe(2);
   expect(changedHosts(output)).toEqual([]);
-  await server3.run('systemctl start rollcall');
+});
+
+step('without a new version, it starts the stopped server', async () => {
+  expect(changedHosts(stdoutOf(await playbook(current, '--limit rollcall_servers'), 'the playbook'))).toEqual(
+    ['server-3'],
+  );
 });
 
 step('it upgrades one host after the other, the servers first, and nobody is paged', async () => {

@@ -39,6 +39,11 @@ test.each<[string, string, Case]>([
   ['a certificate that is not from enrollment', 'invalidCertificate', { certificate: { enrolledAs: null } }],
   ['another key under an enrolled name', 'notEnrolled', { certificate: { publicKey: 'b3RoZXI=' } }],
   ['a host whose removal only the leader knows', 'removed', { isRemovedAtLeader: true }],
+  [
+    'an unknown server without a leader',
+    'unavailable',
+    { ports: noLeader, certificate: { isServer: true, publicKey: 'b3RoZXI=' } },
+  ],
   ['an enrolled host without a leader', 'admitted', { ports: noLeader }],
   ['a removed host without a leader', 'removed', { ports: { ...noLeader, state: () => stateOf(true) } }],
   ['a client agent, if the keys are newer than the last leader', 'unavailable', { ports: newKeys }],

@@ -14,9 +14,18 @@
   changed_when: false
   check_mode: false
 
+# The role could neither ask such a server for the health of its cluster nor enroll it.
+- name: Refuse a host that belongs to a cluster without being enrolled
+  ansible.builtin.command: grep --quiet --no-messages '"clusterId":."' /var/lib/rollcall/meta.json
+  register: rollcall_has_cluster
+  failed_when: rollcall_has_cluster.rc == 0
+  changed_when: false
+  check_mode: false
+  when: rollcall_enrolled.rc != 0
+
 - name: Install or upgrade the package
   ansible.builtin.include_tasks: install.yml
-  when: rollcall_installed.stdout != 'installed ' ~ rollcall_package_version
+  when: rollcall_needs_package
 
 - name: Enroll this host
   ansible.builtin.include_tasks: enroll.yml
@@ -30,9 +39,12 @@
   # With --check, the package was not really installed, so there may be no service.
   when: not ansible_check_mode or rollcall_installed.stdout is match('installed ')
 
+# A server that was not changed does not wait for the others, so that the playbook can start several stopped servers. The last one waits in any case.
 - name: Wait until the cluster is healthy with this server
   ansible.builtin.include_tasks: wait-for-servers.yml
-  when: not ansible_check_mode and rollcall_role == 'server'
+  when:
+    - not ansible_check_mode and rollcall_role == 'server'
+    - rollcall_needs_package or rollcall_enrolled.rc != 0 or inventory_hostname == ansible_play_hosts_all | last
 
 - name: Wait until this client agent has synced with a server
   ansible.builtin.command: rollcall info --format json

@@ -7,7 +7,8 @@ rollcall_enrollment_test: test -e /var/lib/rollcall/enrollment/cert.pem -a -e /e
 
 # dpkg and rpm write a prerelease such as 1.0.0-rc.1 as 1.0.0~rc.1.
 rollcall_package_version: "{{ rollcall_version | replace('-', '~') }}"
-rollcall_debian_architectures: {x86_64: amd64, aarch64: arm64}
+rollcall_needs_package: "{{ rollcall_installed.stdout != 'installed ' ~ rollcall_package_version }}"
+rollcall_debian_architectures: { x86_64: amd64, aarch64: arm64 }
 
 rollcall_formats:
   deb:
