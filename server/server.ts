@@ -292,7 +292,8 @@ export class Server {
     const { acl = null, datacenter } = config;
     if (acl === null) return null;
     const state = () => {
-      if (this.#consensus === null) throw new ExpectedError('NO_LEADER', 'this server is in no cluster yet');
+      if (this.#consensus === null)
+        throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
       return this.#consensus.fsm.state.acl;
     };
     return new TokenAccess({ clock, datacenter, defaultPolicy: acl.defaultPolicy, state });
@@ -354,9 +355,10 @@ export class Server {
       },
       config.consensus,
     );
+    // First, because a server that returns alone after a power cut waits for the others, and must say that there is no quorum.
+    const monitor = this.#startMonitor(consensus, rpc);
     await this.#confirmId(consensus);
     this.#consensus = consensus;
-    const monitor = this.#startMonitor(consensus, rpc);
     this.#leaderTasks = new LeaderTasks(
       {
         id: this.id,
@@ -415,6 +417,7 @@ export class Server {
     try {
       await this.#ports.confirmId?.(others);
     } catch (error) {
+      this.#monitor?.alarm.stop();
       await consensus.stop();
       throw error;
     }

@@ -22,8 +22,6 @@ export interface RunningAgent {
   readonly syncError: string;
   /** The secret of the agent's token; undefined without access control. */
   readonly token: string | undefined;
-  /** Source addresses of this agent's gossip that members have reported, and that are not the advertised one. */
-  readonly seenAddresses: readonly string[];
   /** See `askToRejoin`. Null unless the host is enrolled. */
   readonly askToRejoin: (() => Promise<Admission | Lockout>) | null;
 }

@@ -1,14 +1,13 @@
 /** `rollcall doctor`. A running agent examines itself, because only its process has its user, limits and keys. */
 import { messageOf } from '../../proto/errors.ts';
-import { formatAddress } from '../../proto/text/address.ts';
+import { formatAddress, parseAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { loadKeyring, ringOf } from '../gossip-runtime/keyring-file.ts';
 import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
 import { RealDisk } from '../host/disk.ts';
-import { lockOwner } from '../host/folder-lock.ts';
 import { examineCertificates } from './certificates.ts';
 import { examineClock, examineHeartbeat, examineKeys, examineServers, type RunningAgent } from './cluster.ts';
-import { examineDns, resolveJoinAddresses } from './dns.ts';
+import { examineDns, type JoinAddress, resolveJoinAddresses } from './dns.ts';
 import { askWithFiles, examineAdmission } from './enrollment.ts';
 import { type Diagnosis, type Finding, type Result, skipped, warning } from './finding.ts';
 import { examineNetwork } from './network.ts';
@@ -33,20 +32,22 @@ export async function diagnose(config: AgentConfig, agent: RunningAgent | null):
     const ofServers = (await admission)?.gossipKeys;
     return agent?.gossip.ring().keys ?? (ofServers ? ringOf(ofServers).keys : await savedKeys(config));
   };
+  // The `retry_join` of an enrolled host has the servers of the day on which it enrolled, so newer knowledge replaces it.
+  const joinsToPing = async (): Promise<JoinAddress[]> => {
+    if (agent !== null && config.enrollment !== null && otherServers(config, agent).length > 0) return [];
+    const current = (await admission)?.servers.map(({ gossip }) => parseAddress(gossip, 0));
+    return current?.map((endpoint) => ({ host: endpoint.host, endpoints: [endpoint], error: '' })) ?? joins;
+  };
   const network = async () =>
-    examineNetwork(config, await currentKeys(), agent?.gossip.members() ?? [], await joins);
+    examineNetwork(config, await currentKeys(), agent?.gossip.members() ?? [], await joinsToPing());
+  // Without an agent, this process listens on its ports. If an agent has them, perhaps between two restarts, the test is skipped.
   const reachability = async () => [
     await examineReachability({
       config,
       keys: await currentKeys(),
       token: agent === null ? config.aclTokens.agent : agent.token,
-      servers:
-        agent === null
-          ? ((await admission)?.servers.map(({ rpc }) => rpc) ?? [])
-          : otherServers(config, agent),
-      isAgentRunning:
-        agent !== null || (config.dataDir !== null && (await lockOwner(config.dataDir)) !== null),
-      seenAddresses: agent?.seenAddresses ?? [],
+      servers: agent ? otherServers(config, agent) : ((await admission)?.servers.map(({ rpc }) => rpc) ?? []),
+      isAgentRunning: agent !== null,
     }),
   ];
   const ports = agent === null ? examinePorts(config) : null;

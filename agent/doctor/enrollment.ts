@@ -32,15 +32,21 @@ export async function askWithFiles(config: AgentConfig): Promise<Admission | Loc
 
 /** The finding about the servers for an agent that is not running. */
 export async function examineAdmission(config: AgentConfig, reply: Admission | Lockout): Promise<Result> {
+  const meta = await inspectDataDir(new RealDisk(), config.dataDir!);
   if (reply.outcome === 'lockedOut') {
+    // The copy of the only server knows no server to ask.
+    if (meta?.copyOf !== undefined && reply.cause === 'unreachable') {
+      const advice = `If the log says that the node name is in use, this host is the copy: ${enrollCopy(setupOf(config))}. Otherwise: ${reply.advice}`;
+      return critical(`${reply.message} Another host has had a copy of this data directory.`, advice);
+    }
     // A server may be the only one.
     const isMinor = config.server && !needsRepair(reply);
     return (isMinor ? warning : critical)(reply.message, reply.advice);
   }
   const { member, server } = reply;
   // With the same node id it may be the agent of this host, also at another address. A copy takes a new id at its first start.
-  const nodeId = (await inspectDataDir(new RealDisk(), config.dataDir!))?.nodeId;
-  if (member === null || member.nodeId === nodeId) return passing(`The server ${server} admits this host.`);
+  if (member === null || member.nodeId === meta?.nodeId)
+    return passing(`The server ${server} admits this host.`);
   return critical(
     `Another agent runs as ${config.nodeName} at ${member.address}, so one host is a copy of the other.`,
     `On the copy, ${enrollCopy(setupOf(config))}.`,

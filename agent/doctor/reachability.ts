@@ -3,6 +3,7 @@
  * this host starts itself works, so a server is asked to connect to it.
  */
 import { randomUUID } from 'node:crypto';
+import { isIP } from 'node:net';
 import { messageOf } from '../../proto/errors.ts';
 import { labelOf } from '../../proto/gossip/label.ts';
 import { hostClock } from '../../proto/host-clock.ts';
@@ -14,6 +15,7 @@ import { parseAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { readTlsMaterial } from '../config/sources/certificate-files.ts';
 import { thisHost } from '../config/sources/host-addresses.ts';
+import { readGreeting } from '../enrollment/connect.ts';
 import { codeOf, critical, passing, type Result, skipped } from './finding.ts';
 import { whileAnsweringPings } from './ping-responder.ts';
 
@@ -27,8 +29,6 @@ export interface ReachabilityTest {
   readonly servers: readonly string[];
   /** Otherwise this process listens on the ports of the agent during the test. */
   readonly isAgentRunning: boolean;
-  /** The source addresses that other hosts have seen in packets of this host. */
-  readonly seenAddresses: readonly string[];
 }
 
 /** Each server may be in another network. */
@@ -44,13 +44,13 @@ export async function examineReachability(test: ReachabilityTest): Promise<Resul
   const options = { keys, label: labelOf(config.gossipLabel), localHost: config.bind.host, name };
   try {
     const ask = () => askServers(test, name);
-    return judge(test, await (isAgentRunning ? ask() : whileAnsweringPings(config, options, ask)));
+    return await judge(test, await (isAgentRunning ? ask() : whileAnsweringPings(config, options, ask)));
   } catch (error) {
     return notTested(codeOf(error) === 'EADDRINUSE' ? 'its ports are in use' : messageOf(error));
   }
 }
 
-type Answer = { readonly server: string; readonly open: OpenPorts };
+type Answer = { readonly server: string; readonly address: string; readonly open: OpenPorts };
 
 /** Rejects if no server answers. */
 async function askServers({ config, keys, token, servers }: ReachabilityTest, name: string) {
@@ -72,7 +72,7 @@ async function askServers({ config, keys, token, servers }: ReachabilityTest, na
     const connection = await connectRpc(parseAddress(address, 8300), rpcHost);
     try {
       const open = await connection.call('node.testPorts', { node, target }, { timeoutMs });
-      return { server: connection.peer.node, open };
+      return { server: connection.peer.node, address, open };
     } finally {
       await connection.close();
     }
@@ -83,7 +83,7 @@ async function askServers({ config, keys, token, servers }: ReachabilityTest, na
   return answers;
 }
 
-function judge({ config, seenAddresses }: ReachabilityTest, answers: readonly Answer[]): Result {
+async function judge({ config }: ReachabilityTest, answers: readonly Answer[]): Promise<Result> {
   const { advertise, bind, ports } = config;
   const gossipPort = advertise.port || bind.port;
   const portNames = {
@@ -99,10 +99,7 @@ function judge({ config, seenAddresses }: ReachabilityTest, answers: readonly An
     return passing(`This host can be reached at ${advertise.host} from ${namesOf(answers)}.`);
   const failing = answers.filter(({ open }) => closed.some((port) => !open[port]));
   const closedNames = closed.map((port) => portNames[port]).join(', ');
-  const own = [advertise.host, ...thisHost().addresses.map(({ address }) => address)];
-  const translated = seenAddresses
-    .map((seen) => seen.replace(/^::ffff:/, ''))
-    .find((seen) => !own.includes(seen));
+  const translated = await addressBehindNat(config, failing[0]!.address);
   const open = `Open ${closedNames} for the other hosts in the firewalls of this host and of its network, or choose another address with advertise_addr (\`rollcall enroll --advertise\`).`;
   return critical(
     `Other hosts cannot reach this host: ${namesOf(failing)} got no answer from ${advertise.host} on ${closedNames}. ${consequenceOf(closed)}`,
@@ -110,6 +107,17 @@ function judge({ config, seenAddresses }: ReachabilityTest, answers: readonly An
       ? `${open} Hosts behind NAT are not supported yet; see docs/networks.md.`
       : `This host is behind NAT: its packets arrive from ${translated}. That is not supported yet. Connect it through a VPN, or forward these ports to it and advertise ${translated}; see docs/networks.md.`,
   );
+}
+
+/** The address from which the server sees this host, if this host neither has nor advertises it. Only enrolled servers tell it. */
+async function addressBehindNat(
+  { advertise, enrollment }: AgentConfig,
+  server: string,
+): Promise<string | undefined> {
+  const greeting = enrollment && (await readGreeting(server).catch(() => null));
+  const seen = greeting?.seenAddress.replace(/^::ffff:/, '') ?? '';
+  const own = [advertise.host, ...thisHost().addresses.map(({ address }) => address)];
+  return isIP(seen) === 0 || own.includes(seen) ? undefined : seen;
 }
 
 function consequenceOf(closed: ReadonlyArray<keyof OpenPorts>): string {

@@ -18,6 +18,8 @@ export interface EnrolledHost extends HostSetup, Credentials {
   readonly datacenter: string;
   /** '' if the host has never reached a server. */
   readonly clusterId: string;
+  /** Only on a running server. */
+  readonly rpcAddress?: string | undefined;
   /** Of the gossip keys that the host has. Default: 0. */
   readonly keyringVersion?: number;
 }
@@ -93,7 +95,11 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
   const options = { ...verifying(host), cert: host.cert, key: host.key, signal };
   try {
     return await withServer(address, options, async (stream, { nowMs }) => {
-      sendMessage(stream, { rejoin: true, clusterId: host.clusterId } satisfies RejoinRequest);
+      sendMessage(stream, {
+        rejoin: true,
+        clusterId: host.clusterId,
+        address: host.rpcAddress,
+      } satisfies RejoinRequest);
       const answer = (await readMessage(stream)) as RejoinAnswer | undefined;
       if (answer?.outcome === 'admitted') return answer;
       return explainRefusal(answer, address, nowMs, host);
@@ -105,6 +111,14 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
     const greeting = await readGreeting(address, signal).catch(() => null);
     if (greeting === null) return unreachable;
     if (pinnedCa(greeting.ca, fingerprintOf(host.ca)) === null) return otherCluster(address, host);
+    if (greeting.datacenter !== host.datacenter) {
+      const message = `The server at ${address} is in the datacenter ${greeting.datacenter}, and this host in ${host.datacenter}.`;
+      return lockout(
+        'certificate',
+        message,
+        `Set datacenter to ${greeting.datacenter}, and restart the agent.`,
+      );
+    }
     return clockProblem(address, greeting.nowMs) ?? unreachable;
   }
 }
@@ -157,10 +171,13 @@ function otherCluster(address: string, host: EnrolledHost): Lockout {
 
 function noServerAnswers(lockouts: readonly Lockout[], host: EnrolledHost): Lockout {
   const tried = lockouts.map(({ message }) => message).join(', ') || 'this host knows no address of one';
+  // Without a quorum nobody can create a join token, so a server gets only the advice that needs none.
+  const newAddresses = `If they have new addresses, put \`retry_join: [ADDRESS]\` into ${host.configDir}/servers.yaml and run \`rollcall reload\`.`;
+  const replaced = ` If they were replaced, ${enrollAgain(host)}.`;
   return lockout(
     'unreachable',
     `No ${host.role === 'server' ? 'other ' : ''}server answers: ${tried}.`,
-    `Start the servers, and open their RPC port for this host. If they were replaced or have new addresses, ${enrollAgain(host)}.`,
+    `Start the servers, and open their RPC port for this host. ${newAddresses}${host.role === 'server' ? '' : replaced}`,
   );
 }
 

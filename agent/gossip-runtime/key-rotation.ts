@@ -223,9 +223,9 @@ export class KeyRotation {
     const [fetching, lockedOut] = [namesOf(true), namesOf(false)];
     const sentences = [
       fetching &&
-        `Not running: ${fetching}. Each gets the key from the servers when it returns, unless it was removed.`,
+        `Down or unreachable: ${fetching}. Each gets the key from the servers when it reaches one, unless it was removed.`,
       lockedOut &&
-        `Not running, and locked out: ${lockedOut}. Before you start one again, set the key as "encrypt" there and delete local/gossip.keyring in its data directory.`,
+        `Down, and locked out: ${lockedOut}. Before you start one again, set the key as "encrypt" there and delete local/gossip.keyring in its data directory.`,
       isEnrolled ? '' : 'Set it as "encrypt" in the configuration of new agents.',
     ];
     return sentences.filter(Boolean).join(' ');
@@ -255,7 +255,10 @@ function keysOf({ rings }: KeyReport): string[] {
 /** Throws BAD_REQUEST unless all members respond and have the same primary key. */
 function commonPrimary(report: KeyReport): string {
   const missing = missingResponses(report);
-  if (missing !== '') throw badRequest(missing);
+  if (missing !== '')
+    throw badRequest(
+      `${missing}. Nothing was changed: try again when each member answers or is listed as failed`,
+    );
   const primaries = [...new Set(Object.values(report.rings).map(([primary]) => primary ?? ''))];
   const [primary = ''] = primaries;
   if (primaries.length === 1 && primary !== '') return primary;

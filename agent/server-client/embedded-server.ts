@@ -38,6 +38,8 @@ export interface ServerContext {
   confirmId(others: number, onWait: () => void): Promise<void>;
   /** Another server rejected this one because another process has its node id. */
   onIdInUse(): void;
+  /** Another server has asked this one for the gossip keys, and listens at this RPC address. */
+  onServerAsked(address: string): void;
   /** The gossip keys, which also authenticate RPC connections. */
   keyring(): KeyringCopy;
 }

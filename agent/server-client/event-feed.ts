@@ -89,7 +89,8 @@ export async function* followEvents(
  */
 export async function eventLogStatus(rpc: Rpc): Promise<ServerStatus> {
   const status = await rpc.call('status', {});
-  if (status.logId === '') throw new ExpectedError('NO_LEADER', 'this server is in no cluster yet');
+  if (status.logId === '')
+    throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
   return status;
 }
 

@@ -66,7 +66,6 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
       gossip,
       ...errors,
       token: agentTokens?.current().agent,
-      seenAddresses: messages.observedAddresses().map(({ address }) => address),
       askToRejoin: context.certificate === undefined ? null : () => askServers(context, parts),
     });
   });

@@ -33,12 +33,16 @@ export interface ClusterParts {
   readonly nodeId: OwnNodeId;
   readonly savedServers: SavedServers;
   readonly lastRun: StoredValue<LastRun>;
+  /** RPC addresses of the last servers that have asked this one for the gossip keys. */
+  readonly askingServers: () => readonly string[];
   readonly retryJoin: RetryJoin;
   readonly uptime: Uptime;
   /** RPC methods that servers call on this agent. */
   readonly handlers: Handlers;
   readonly keys: () => GossipKeys;
 }
+
+const askingServersMax = 8;
 
 /** Rejects before gossip announces the agent if a port or the node id is in use. */
 export async function startCluster(
@@ -93,6 +97,7 @@ export async function startCluster(
     onPing: () => local.saveTime(),
   });
   const retryJoin = new RetryJoin({ clock, logger, config });
+  let askingServers: readonly string[] = [];
 
   const listening = await context.startServer?.({
     config,
@@ -111,6 +116,9 @@ export async function startCluster(
     confirmId: (others, onWait) => nodeId.confirm(others, onWait),
     onIdInUse: () => nodeId.check.askSoon(),
     hasTriedToJoin: () => retryJoin.hasTried,
+    onServerAsked: (address) => {
+      askingServers = [...new Set([address, ...askingServers])].slice(0, askingServersMax);
+    },
     onHalt: onEnd,
   });
   if (listening !== undefined) running.onStop(() => listening.stop());
@@ -143,6 +151,7 @@ export async function startCluster(
     server,
     nodeId,
     savedServers,
+    askingServers: () => askingServers,
     retryJoin,
     uptime,
     handlers,

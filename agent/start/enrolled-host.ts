@@ -61,12 +61,20 @@ export async function askServers(
   const alive = serversInGossip(context, parts);
   // Otherwise all hosts would ask the same server.
   const first = Math.floor(host.random.unit() * alive.length);
-  const known = [...alive.slice(first), ...alive, ...(await readServerList(host.disk, config))];
+  const known = [
+    ...alive.slice(first),
+    ...alive,
+    ...parts.askingServers(),
+    ...(await readServerList(host.disk, config)),
+  ];
   const enrolled = {
     ...setupOf(config),
     ...certificate!.credentials(),
     node: config.nodeName,
     datacenter: config.datacenter,
+    rpcAddress: parts.server
+      ? formatAddress({ ...parts.server.address, host: config.advertise.host })
+      : undefined,
     keyringVersion: parts.gossip.ring().version,
     clusterId: folder.meta.clusterId ?? '',
   };

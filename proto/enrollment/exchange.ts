@@ -35,6 +35,13 @@ export interface ServerAddresses {
   readonly rpc: string;
 }
 
+/** The agent that gossip has under the name of the asking host. If it runs elsewhere, one host is a copy of the other. */
+export interface RunningMember {
+  readonly nodeId: string;
+  /** Gossip address, `HOST:PORT`. */
+  readonly address: string;
+}
+
 export interface Grant {
   readonly outcome: 'granted';
   /** PEM */
@@ -46,6 +53,7 @@ export interface Grant {
   readonly gossipKey: string;
   /** Without the enrolling host itself. */
   readonly servers: readonly ServerAddresses[];
+  readonly member: RunningMember | null;
 }
 
 export type Refusal =
@@ -63,6 +71,8 @@ export interface RejoinRequest {
   readonly rejoin: true;
   /** From the data directory of the host; '' if it has never reached a server. */
   readonly clusterId: string;
+  /** From a server: its own RPC address. The server that it asks may be the one with the old key, and may not know that address. */
+  readonly address?: string | undefined;
 }
 
 /** What a host needs to rejoin. */
@@ -78,8 +88,7 @@ export interface Admission {
   readonly keyringVersion: number;
   /** Without the asking host itself. */
   readonly servers: readonly ServerAddresses[];
-  /** The running member that has the name of the asking host, with its gossip address; null if there is none. */
-  readonly member: { readonly nodeId: string; readonly address: string } | null;
+  readonly member: RunningMember | null;
 }
 
 /**

@@ -7,7 +7,12 @@
  * a removal that it has missed. Another server gets newer keys too, and also before Raft runs here: that server has the
  * key of the CA anyway, and may be needed for a quorum.
  */
-import type { RejoinAnswer, RejoinRequest, ServerAddresses } from '../../proto/enrollment/exchange.ts';
+import type {
+  RejoinAnswer,
+  RejoinRequest,
+  RunningMember,
+  ServerAddresses,
+} from '../../proto/enrollment/exchange.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
@@ -30,6 +35,8 @@ export interface RejoinPorts {
   hasLeader(): boolean;
   /** Whether this server has had a leader while it had its current gossip keys. */
   hadLeaderWithKeys(): boolean;
+  /** Another server of this cluster has asked, and listens at this RPC address. */
+  onServerAsked(address: string): void;
   /** The methods of this server. */
   rpc(): Pick<Rpc, 'call'>;
   /** The gossip keys, the primary key first, and their version. */
@@ -54,6 +61,7 @@ export async function answerRejoin(
     // A removal is final, so a removed host cannot keep the leader busy.
     if (own === 'removed') return { outcome: own };
     if (!isSameCluster(ports, request, certificate)) return { outcome: 'otherCluster' };
+    if (certificate.isServer && request.address !== undefined) ports.onServerAsked(request.address);
     if (!hasLeader) {
       const mayAnswer =
         own === null && (certificate.isServer || (state !== null && ports.hadLeaderWithKeys()));
@@ -65,7 +73,6 @@ export async function answerRejoin(
     if (!isExpected(error)) throw error;
     return { outcome: 'unavailable', message: error.message };
   }
-  const member = ports.gossip.members().find((each) => each.name === node && isReachable(each));
   return {
     outcome: 'admitted',
     server: ports.name,
@@ -73,8 +80,13 @@ export async function answerRejoin(
     gossipKeys: keys.map((key) => Buffer.from(key).toString('base64')),
     keyringVersion: version,
     servers: otherServers(ports, node),
-    member: member === undefined ? null : { nodeId: member.id, address: formatAddress(member) },
+    member: runningMember(ports, node),
   };
+}
+
+export function runningMember({ gossip }: RejoinPorts, node: string): RunningMember | null {
+  const member = gossip.members().find((each) => each.name === node && isReachable(each));
+  return member === undefined ? null : { nodeId: member.id, address: formatAddress(member) };
 }
 
 /** The servers of the cluster except `node`, in a stable order. Those that are down are included, because they may return. */
@@ -96,6 +108,7 @@ function isSameCluster(
   { isServer }: PeerCertificate,
 ): boolean {
   const cluster = ports.cluster();
-  if (cluster === null) throw new ExpectedError('NO_LEADER', 'this server is in no cluster yet');
+  if (cluster === null)
+    throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
   return ['', cluster.clusterId, ...(isServer ? [] : (cluster.formerly ?? []))].includes(clusterId);
 }

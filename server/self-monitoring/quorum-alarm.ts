@@ -200,7 +200,10 @@ export class QuorumAlarm {
         resolvedMs: null,
         labels: { datacenter: member.datacenter },
       }));
-    const period = this.#progress?.period ?? `${consensus.fsm.state.electedTerm}`;
+    const { index, electedTerm } = consensus.fsm.state;
+    const { commit, term } = consensus.raftNode.status();
+    // A server that still waits for the others has not applied its log, so its state may have the term of an earlier loss.
+    const period = this.#progress?.period ?? `${index < commit ? term : electedTerm}`;
     // A server that is cut off twice must not repeat a key.
     const incident =
       period === this.#lastPeriod ? `quorum-${period}-${Math.round(createdMs)}` : `quorum-${period}`;

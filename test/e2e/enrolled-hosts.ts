@@ -1,5 +1,5 @@
 /** Hosts that are set up with `rollcall init` and `rollcall enroll`: real processes, each with its own directories and ports. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
@@ -10,7 +10,7 @@ import { freePorts, type Ports, program } from './agents.ts';
 export class EnrolledHost {
   readonly name: string;
   readonly home: string;
-  readonly ports: Ports;
+  ports: Ports;
   /** The latest run of its agent. */
   agent: ManagedProcess | undefined;
 
@@ -41,6 +41,16 @@ export class EnrolledHost {
   start(env: Record<string, string> = {}): ManagedProcess {
     this.agent = new ManagedProcess(this.name, [program, 'agent', '--config', `${this.home}/etc`], env);
     return this.agent;
+  }
+
+  /** Gives a stopped host other ports for gossip and RPC. For the other hosts, that is the same as a new IP address. */
+  async changePorts(): Promise<void> {
+    const { serf, server } = await freePorts();
+    const config = this.read('etc/enrollment.yaml')
+      .replace(`serf_lan: ${this.ports.serf}`, `serf_lan: ${serf}`)
+      .replace(`server: ${this.ports.server}`, `server: ${server}`);
+    writeFileSync(join(this.home, 'etc/enrollment.yaml'), config);
+    this.ports = { ...this.ports, serf, server };
   }
 
   async joinToken(role: Role = 'client'): Promise<string> {

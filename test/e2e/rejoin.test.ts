@@ -61,7 +61,7 @@ test('hosts that were shut down, killed or not started yet during two rotations 
   await Promise.all([stopped.agent!.stop(), killed.agent!.kill()]);
   await expectState(s1, 'web-2', 'failed');
   await rotate();
-  expect(await rotate()).toContain('Not running: web-1, web-2. Each gets the key from the servers');
+  expect(await rotate()).toContain('Down or unreachable: web-1, web-2. Each gets the key from the servers');
   expect(await stopped.run('doctor')).toMatch(/^1 critical +agent.*passing +servers.*passing +reachability/s);
   for (const host of [stopped, killed, unstarted]) host.start();
   for (const host of [stopped, killed, unstarted]) {
@@ -79,8 +79,11 @@ test('a server that missed a rotation restores the quorum, and its old key does 
   await rotate(s2);
   const rotated = keysOf(s2);
   await Promise.all([s2.agent!.kill(), s3.agent!.kill()]);
-  // The first server has no `retry_join`, and neither of the two has a leader.
+  // The first server has no `retry_join`, neither of the two has a leader, and the one with the new key has new addresses.
+  await s2.changePorts();
   s1.start();
+  await expect.poll(s1.log).toMatch(/No other server answers.*retry_join/);
+  expect(await s1.run('members')).toMatch(/^0 /);
   s2.start();
   await expect.poll(() => s1.run('operator', 'raft', 'list-peers')).toContain('leader');
   expect([keysOf(s1), keysOf(s2)]).toEqual([rotated, rotated]);
@@ -128,6 +131,21 @@ test('after its server was replaced, a host finds a server that it has seen, or 
   expect(await early.enroll(s2)).toContain('Nothing was changed');
 });
 
+test('after the only server got new addresses while a host was off, `retry_join` and a reload repair it', async () => {
+  const web = await addHost('web-1');
+  await web.agent!.stop();
+  await s1.agent!.stop();
+  await s1.changePorts();
+  s1.start();
+  await expect.poll(s1.log).toContain('agent s1 started');
+  web.start();
+  await expect.poll(web.log).toContain('put `retry_join: [ADDRESS]` into');
+  writeFileSync(`${web.home}/etc/servers.yaml`, `retry_join: ["127.0.0.1:${s1.ports.serf}"]`);
+  expect(await web.run('reload')).toMatch(/^0 /);
+  await expect.poll(web.log).toContain('connected to server');
+  expect(await web.run('doctor')).not.toContain('join address (');
+});
+
 test('a host of a lost cluster is told to enroll in the new one, and that advice works', async () => {
   const web = await addHost('web-1');
   await s1.agent!.kill();
@@ -161,6 +179,9 @@ test('a copy of a host is told that it is one and what to delete, and that advic
     expect(copy.log()).toMatch(advice);
   }
   expect(await copy.run('doctor', '--config', `${copy.home}/etc`)).toMatch(advice);
+  expect(await copy.enroll(s1, 'client', '--node', 'web-1')).toMatch(
+    /^1 .*whose agent runs at .*If this host is a copy/,
+  );
   const refusal = await copy.enroll(s1);
   expect(refusal).toMatch(/^1 .*has the key of web-1, so it cannot enroll as web-2\. If it is a copy/);
   deleteAsAdvised(refusal);

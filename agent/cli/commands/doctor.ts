@@ -2,8 +2,8 @@
 
 import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
-import { type LoadRequest, loadConfig } from '../../config/load.ts';
-import { formatProblem } from '../../config/problems.ts';
+import { type LoadRequest, type LoadResult, loadConfig } from '../../config/load.ts';
+import { formatProblem, type Problem } from '../../config/problems.ts';
 import { critical, type Diagnosis, type Finding, warning } from '../../doctor/finding.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
@@ -13,6 +13,8 @@ import { paintStatus } from '../output/colors.ts';
 import { wrap } from '../output/width.ts';
 import { type Display, Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
+import type { ServiceUnit } from '../validate/service-unit.ts';
+import { startProblemsOf } from '../validate/start-problems.ts';
 import { requestOf, withAgentFlags } from './agent.ts';
 
 const help = `
@@ -65,25 +67,29 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
 async function examineHost(flags: Parameters<typeof requestOf>[0], io: Io): Promise<Diagnosis> {
   // Loaded first, because the user of the agent may not be able to read this program.
   const { diagnose } = await import('../../doctor/diagnose.ts');
-  const { config, problems } = await loadAsAgent(requestOf(flags), io);
-  const found = problems.map((problem) => ({
+  const { config, problems, unit } = await loadAsAgent(requestOf(flags), io);
+  const asFinding = (problem: Problem) => ({
     Subject: 'config',
     ...(problem.level === 'error' ? critical : warning)(formatProblem(problem), ''),
-  }));
-  if (config === null) return { Node: '', Findings: found };
+  });
+  if (config === null) return { Node: '', Findings: problems.map(asFinding) };
+  const ofStart = await startProblemsOf(config, unit);
   const { Node, Findings } = await diagnose(config, null);
-  return { Node, Findings: [...found, ...Findings] };
+  // Both find ports that are in use.
+  const isNew = ({ message }: Problem) => !Findings.some(({ Message }) => Message.includes(message));
+  return { Node, Findings: [...[...problems, ...ofStart.filter(isNew)].map(asFinding), ...Findings] };
 }
 
 /**
  * Root first becomes the user of the agent, for good. The findings then apply to that user. Also, that user controls the data
  * directory, and must not get root to follow a link there and to send a private file as the token of the agent.
  */
-async function loadAsAgent(request: LoadRequest, io: Io) {
+async function loadAsAgent(request: LoadRequest, io: Io): Promise<LoadResult & { unit?: ServiceUnit }> {
   const service = await serviceWith(request.paths, io);
   if (service?.isWhole && becomeServiceUser(service.unit)) {
     const flags = { ...service.request.flags, ...request.flags };
-    return loadConfig({ ...service.request, flags }, hostOfService(service.unit));
+    const { unit } = service;
+    return { ...(await loadConfig({ ...service.request, flags }, hostOfService(unit))), unit };
   }
   const loaded = await loadConfig(request);
   const dataDir = process.geteuid?.() === 0 ? loaded.config?.dataDir : null;

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import type { Grant, Refusal, ServerAddresses } from '../../../proto/enrollment/exchange.ts';
+import type { Grant, Refusal, RunningMember, ServerAddresses } from '../../../proto/enrollment/exchange.ts';
 import {
   fingerprintOf,
   type JoinToken,
@@ -10,11 +10,12 @@ import {
   type Role,
 } from '../../../proto/enrollment/join-token.ts';
 import { isExpected, messageOf } from '../../../proto/errors.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
 import { loadConfig } from '../../config/load.ts';
 import { examineReachability } from '../../doctor/reachability.ts';
-import { moveToNewCluster, otherNameAdvice } from '../../enrollment/advice.ts';
+import { enrollCopy, moveToNewCluster, otherNameAdvice } from '../../enrollment/advice.ts';
 import { askToRejoin } from '../../enrollment/ask-to-rejoin.ts';
 import { isDue, validityOf } from '../../enrollment/renewal.ts';
 import { formatServerList } from '../../enrollment/server-list.ts';
@@ -55,6 +56,7 @@ interface Outcome {
   readonly note: string;
   readonly gossipKeys: readonly string[];
   readonly servers: readonly ServerAddresses[];
+  readonly member: RunningMember | null;
 }
 
 const defaultWaitMs = 10_000;
@@ -149,12 +151,19 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
     answer = await ask(attempt);
   }
   if (answer.outcome === 'granted') {
+    await refuseCopy(attempt, answer.member);
     await install(attempt, answer);
     const certificateTtl =
       token.role === 'server' && !plan.exists ? formatDuration(answer.certificateTtlMs) : undefined;
     const needsRestart = files.hasChanged || plan.textWith({ join: undefined }) !== null;
     await storeServers(attempt, answer.servers, certificateTtl);
-    return { needsRestart, note: '', gossipKeys: [answer.gossipKey], servers: answer.servers };
+    return {
+      needsRestart,
+      note: '',
+      gossipKeys: [answer.gossipKey],
+      servers: answer.servers,
+      member: answer.member,
+    };
   }
   const reason = reasonOf(answer, attempt);
   const validity = await certificateValidity(files, cluster.ca);
@@ -166,12 +175,29 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
     const reply = await askWithOwnCertificate(attempt);
     if (reply.outcome === 'lockedOut')
       throw new Exit(exitFailed, stripControlChars(`${reply.message} ${reply.advice}`));
+    await refuseCopy(attempt, reply.member);
     const needsRestart = plan.textWith({ join: undefined }) !== null;
     await storeServers(attempt, reply.servers);
     return { ...reply, needsRestart, note };
   }
   if (!isEnrolled) await files.undo();
   throw new Exit(exitFailed, reason);
+}
+
+/** A copy has the key and the name of its original, so the servers take its request for a repetition. */
+async function refuseCopy(
+  { token: { role }, plan, files }: Attempt,
+  member: RunningMember | null,
+): Promise<void> {
+  const { nodeName, advertise, bind } = plan.config;
+  const ownAddress = formatAddress({ host: advertise.host, port: advertise.port || bind.port });
+  // A host that has just generated its key is no copy, even if a removed host still uses the name.
+  if (member === null || member.address === ownAddress || files.hasChanged) return;
+  // The agent of this host may still run with its old address.
+  if (member.nodeId === (await files.nodeId()) && (await lockOwner(files.dataDir)) !== null) return;
+  const advice = enrollCopy({ configDir: files.configDir, dataDir: files.dataDir, role });
+  const text = `this host has the key of ${nodeName}, whose agent runs at ${stripControlChars(member.address)}. If that was this host a moment ago, try again in a minute. If this host is a copy of it, ${advice}.`;
+  throw new Exit(exitFailed, text);
 }
 
 function reasonOf(refusal: Refusal, { token: { role }, plan, files }: Attempt): string {
@@ -236,14 +262,14 @@ async function storeServers(
 }
 
 /** A warning if other hosts cannot reach this one, or if that could not be tested; otherwise ''. */
-async function testReachability({ cluster, plan, files }: Attempt, outcome: Outcome): Promise<string> {
+async function testReachability({ plan, files }: Attempt, outcome: Outcome): Promise<string> {
   if (outcome.servers.length === 0) return '';
   const { paths } = files;
   const isAgentRunning = (await lockOwner(files.dataDir)) !== null;
   const later =
     'Run `rollcall doctor` when the agent has joined, to test whether other hosts can reach this one.';
   // Such an agent holds the ports, and may have another key or address than the server would test.
-  if (isAgentRunning && files.hasChanged) return later;
+  if (isAgentRunning && (outcome.needsRestart || outcome.member === null)) return later;
   // `plan.config` lacks the certificate files.
   const { config } = await loadConfig({ paths: [files.configDir], flags: {} });
   const { Status, Message, Advice } = await examineReachability({
@@ -252,7 +278,6 @@ async function testReachability({ cluster, plan, files }: Attempt, outcome: Outc
     token: (await files.read(paths.agentToken)) ?? '',
     servers: outcome.servers.map(({ rpc }) => rpc),
     isAgentRunning,
-    seenAddresses: [cluster.seenAddress],
   });
   if (Status === 'passing') return '';
   return Status === 'skipped' ? `${Message} ${later}` : `Warning: ${Message} ${Advice}`;

@@ -8,7 +8,7 @@ export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<address...>', 'HOST[:PORT] of a member; default port: 8301')
     .action(async (addresses: string[], options: SharedOptions) => {
-      const api = apiOf(options, io);
+      const api = apiOf(options, io, 'recovery');
       const joined: string[] = [];
       const failed: { Address: string; Message: string }[] = [];
       for (const address of addresses) {

@@ -22,7 +22,7 @@ export function command(io: Io): Command {
 }
 
 async function show(options: Options, io: Io): Promise<void> {
-  const all = (await apiOf(options, io).json('/v1/agent/members')) ?? [];
+  const all = (await apiOf(options, io, 'recovery').json('/v1/agent/members')) ?? [];
   if (all.length === 0) await io.printError(`rollcall: ${nodesHidden}\n`);
   const members = all
     .filter((member) => options.status === undefined || stateOf(member) === options.status)

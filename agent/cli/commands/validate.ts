@@ -1,10 +1,8 @@
 /** `rollcall validate PATH…`: says whether an agent would start with a configuration, and prints all errors and warnings. */
-import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
 import { type LoadRequest, loadConfig } from '../../config/load.ts';
-import { formatProblem, type Problem, Problems } from '../../config/problems.ts';
-import { readText } from '../../config/sources/files.ts';
+import { formatProblem, type Problem } from '../../config/problems.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { type HostFacts, thisHost } from '../../config/sources/host-addresses.ts';
 import { valueAt } from '../../config/sources/source-tree.ts';
@@ -12,7 +10,7 @@ import { printJson, type SharedOptions, withFormat } from '../common-options.ts'
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
 import type { ServiceUnit } from '../validate/service-unit.ts';
-import { reportStartProblems } from '../validate/start-problems.ts';
+import { startProblemsOf } from '../validate/start-problems.ts';
 import { withAgentFlags } from './agent.ts';
 
 interface Options extends AgentFlags, Pick<SharedOptions, 'format'> {
@@ -101,18 +99,8 @@ async function planFor(given: LoadRequest, io: Io): Promise<Plan> {
 async function examine({ request, host, unit }: Plan) {
   const { config, problems, files } = await loadConfig(request, host);
   if (config === null) return { problems, files };
-  const ofStart = new Problems();
-  const createdBySystemd = unit?.stateDirectories.filter((path) => !existsSync(path)) ?? [];
-  const dataDir = [unknownDataDir, ...createdBySystemd].includes(config.dataDir ?? '')
-    ? null
-    : config.dataDir;
-  const options = {
-    read: host.read ?? readText,
-    mayUseLowPorts: unit?.mayUseLowPorts ?? false,
-    writableFolders: unit?.writableFolders ?? null,
-  };
-  await reportStartProblems({ ...config, dataDir }, options, ofStart);
-  return { problems: [...problems, ...ofStart.sorted([])], files };
+  const dataDir = config.dataDir === unknownDataDir ? null : config.dataDir;
+  return { problems: [...problems, ...(await startProblemsOf({ ...config, dataDir }, unit))], files };
 }
 
 export function toJson(problem: Problem) {

@@ -67,6 +67,7 @@ export async function startServer(
       cluster: () => server.clusterIdentity(),
       hasLeader: () => hasLeader(server),
       hadLeaderWithKeys: () => keysUnderLeader === keysText(),
+      onServerAsked: (address) => context.onServerAsked(address),
       rpc: () => server.localRpc(),
       keyring: () => context.keyring(),
       onBug: (error, where) => context.onBug(error, where),

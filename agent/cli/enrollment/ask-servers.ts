@@ -25,8 +25,6 @@ export interface Cluster {
   /** PEM. It has the fingerprint of the token. */
   readonly ca: string;
   readonly datacenter: string;
-  /** The address from which the first server has received the connection. */
-  readonly seenAddress: string;
   /** The one that has answered is the first. */
   readonly servers: readonly string[];
 }
@@ -45,10 +43,7 @@ export function findCluster({ servers, caFingerprint }: JoinToken, waitMs: numbe
     // Before the certificate is verified, because a wrong clock makes it seem invalid.
     requireSameTime(server, greeting.nowMs);
     const cluster = { ca, datacenter: greeting.datacenter, servers: [...new Set([server, ...servers])] };
-    return withServer(server, verifying(cluster), async (_, { seenAddress }) => ({
-      ...cluster,
-      seenAddress,
-    }));
+    return withServer(server, verifying(cluster), async () => cluster);
   });
 }
 

@@ -70,6 +70,11 @@ export class HostFiles {
     return (await this.#as(this.dataDir, () => inspectDataDir(this.#disk, this.dataDir)))?.clusterId ?? '';
   }
 
+  /** '' if no agent has used the data directory. */
+  async nodeId(): Promise<string> {
+    return (await this.#as(this.dataDir, () => inspectDataDir(this.#disk, this.dataDir)))?.nodeId ?? '';
+  }
+
   /** Creates the directories, and runs `work` while no other `init` or `enroll` uses them. */
   async locked<T>(work: () => Promise<T>): Promise<T> {
     // The service must be able to read the configuration, whatever the umask of its administrator is.

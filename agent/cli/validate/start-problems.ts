@@ -2,13 +2,15 @@
  * Finds what would stop an agent after it has loaded a valid configuration: certificates, keys, the data directory and ports. It calls
  * the functions that the start calls, but writes nothing.
  */
+
+import { existsSync } from 'node:fs';
 import { access, constants, readdir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
 import { inspectDataDir, subfolders } from '../../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
-import type { Problems } from '../../config/problems.ts';
-import type { ReadText } from '../../config/sources/files.ts';
+import { type Problem, Problems } from '../../config/problems.ts';
+import { type ReadText, readText } from '../../config/sources/files.ts';
 import { savedKeys } from '../../doctor/diagnose.ts';
 import { listenProblems } from '../../doctor/ports.ts';
 import { existingFolder } from '../../doctor/rights.ts';
@@ -17,24 +19,19 @@ import { lockOwner } from '../../host/folder-lock.ts';
 import { TlsReloader } from '../daemon/tls-reloader.ts';
 import { loadAuthority } from '../enrollment/authority.ts';
 import { openOwnCertificate } from '../enrollment/own-certificate.ts';
-
-export interface StartOptions {
-  readonly read: ReadText;
-  /** The agent will have a capability for ports below 1024 that this process lacks. */
-  readonly mayUseLowPorts: boolean;
-  /** See `ServiceUnit`. */
-  readonly writableFolders: readonly string[] | null;
-}
+import { hostOfService } from './as-service.ts';
+import type { ServiceUnit } from './service-unit.ts';
 
 const at = { file: 'start', line: 0, column: 0 };
 
-/** `config.dataDir` is null if the agent has none, or if it is unknown. */
-export async function reportStartProblems(
-  config: AgentConfig,
-  { read, mayUseLowPorts, writableFolders }: StartOptions,
-  problems: Problems,
-): Promise<void> {
-  const { dataDir } = config;
+/** `config.dataDir` is null if the agent has none, or if it is unknown. `unit` is the systemd service that starts the agent. */
+export async function startProblemsOf(given: AgentConfig, unit?: ServiceUnit): Promise<readonly Problem[]> {
+  const { stateDirectories = [], writableFolders = null, mayUseLowPorts = false } = unit ?? {};
+  const read = (unit && hostOfService(unit).read) ?? readText;
+  const isCreatedBySystemd = stateDirectories.some((path) => path === given.dataDir && !existsSync(path));
+  const dataDir = isCreatedBySystemd ? null : given.dataDir;
+  const config = { ...given, dataDir };
+  const problems = new Problems();
   const attempt = (work: Promise<unknown>) =>
     work.catch((error: unknown) => problems.error(at, [], messageOf(error)));
   await attempt(readCertificates(config, read));
@@ -51,6 +48,7 @@ export async function reportStartProblems(
   const mayBeRunning = dataDir === null || (await lockOwner(dataDir)) !== null;
   const ignored = [...(mayBeRunning ? ['EADDRINUSE'] : []), ...(mayUseLowPorts ? ['EACCES'] : [])];
   for (const { Message } of await listenProblems(config, ignored)) problems.error(at, [], Message);
+  return problems.sorted([]);
 }
 
 /** A server replaces its own expired certificate at the start. Here the new one stays in memory. */

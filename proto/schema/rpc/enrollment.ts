@@ -77,6 +77,10 @@ export type EnrollmentRequest = z.infer<typeof enrollmentRequest>;
 
 export const rejoinRequest: z.ZodType<RejoinRequest> = z.object({
   rejoin: z.literal(true),
+  address: z
+    .string()
+    .regex(/^[\w.:[\]]{1,64}$/)
+    .optional(),
   clusterId: z.string().max(64),
 });
 

@@ -82,18 +82,21 @@ export async function* untilStopped<Item>(
 /** Throws NO_LEADER while there is no cluster. */
 export function consensusOf(context: MethodContext): Consensus {
   const consensus = context.consensus();
-  if (consensus === null) throw new ExpectedError('NO_LEADER', 'this server is in no cluster yet');
+  if (consensus === null)
+    throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
   return consensus;
 }
 
 export function monitorOf(context: MethodContext): ServerMonitor {
   const monitor = context.monitor();
-  if (monitor === null) throw new ExpectedError('NO_LEADER', 'this server is in no cluster yet');
+  if (monitor === null)
+    throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
   return monitor;
 }
 
 export function leaderTasksOf(context: MethodContext): LeaderTasks {
   const tasks = context.leaderTasks();
-  if (tasks === null) throw new ExpectedError('NO_LEADER', 'this server is in no cluster yet');
+  if (tasks === null)
+    throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
   return tasks;
 }

@@ -163,7 +163,7 @@ test('an enrolled cluster waits for a majority of the servers and for a failed a
   await cluster.clock.settleFor(2_000);
   expect(cluster.rotation.status()).toMatchObject({
     state: 'done',
-    reason: expect.stringContaining('Not running: s3, web.'),
+    reason: expect.stringContaining('Down or unreachable: s3, web.'),
   });
 });
 

@@ -66,6 +66,7 @@ test.each<[string, string, Case]>([
         cluster: () => ({ clusterId: 'own', formerly: ['former'] }),
         hasLeader: () => true,
         hadLeaderWithKeys: () => true,
+        onServerAsked() {},
         rpc: () => ({
           call: async (_, host) =>
             ({ refusal: rejoinRefusalOf(stateOf(isRemovedAtLeader), host as never) }) as never,

@@ -41,6 +41,7 @@ function start() {
     cluster: () => ({ clusterId: 'cluster' }),
     hasLeader: () => true,
     hadLeaderWithKeys: () => true,
+    onServerAsked() {},
     keyring: () => ({ keys: [Buffer.alloc(32)], version: 0 }),
     onBug: (error) => expect.unreachable(String(error)),
   });

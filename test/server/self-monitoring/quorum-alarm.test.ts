@@ -110,6 +110,17 @@ test('a restarted server ends its alarm when it learns of progress only from ano
   expect(told().filter((text) => text.startsWith('quorum'))).toEqual(['quorum_lost', 'quorum_back']);
 });
 
+test('a server that returns alone after all have ended raises the alarm, and ends it when the others return', async () => {
+  const { system, leader, followers, wait, told } = await startSystem();
+  for (const server of system.servers) server.end('kill');
+  leader.start();
+  await wait(90);
+  expect(told()).toEqual(['quorum_lost']);
+  for (const server of followers) server.start();
+  await wait(60);
+  expect(told().filter((text) => text.startsWith('quorum'))).toEqual(['quorum_lost', 'quorum_back']);
+});
+
 test.each([1, 3])('a pause of all hosts for an hour raises no alarm with %i servers', async (count) => {
   const { system, wait, told, hasHeartbeat } = await startSystem(count);
   for (const host of system.hosts) host.pause();

@@ -79,6 +79,7 @@ async function startServer({ pair = own.pairOf('s1', 'server'), ca = own.ca, ahe
     cluster: () => ({ clusterId: 'cluster' }),
     hasLeader: () => true,
     hadLeaderWithKeys: () => true,
+    onServerAsked() {},
     keyring: () => ({ keys: [Buffer.alloc(32, 1)], version: 0 }),
     onBug: (error) => expect.unreachable(String(error)),
   });

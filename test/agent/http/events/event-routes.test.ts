@@ -163,7 +163,10 @@ test('a restarted server that has not opened its event log is not taken for one 
     '/v1/events?after=3&log=log-1',
     '/v1/events/stream',
   ]) {
-    expect(await api.request(path)).toMatchObject({ status: 500, text: 'this server is in no cluster yet' });
+    expect(await api.request(path)).toMatchObject({
+      status: 500,
+      text: 'this server is still waiting for the other servers',
+    });
   }
 });
 
