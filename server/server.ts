@@ -403,8 +403,9 @@ export class Server {
 
   #startMonitor(consensus: Consensus, rpc: (id: ServerId) => Rpc): ServerMonitor {
     const { notify = noNotifications } = this.#ports;
+    const isWaiting = () => this.#consensus !== consensus;
     this.#monitor?.alarm.stop();
-    this.#monitor = new ServerMonitor({ ...this.#ports, id: this.id, notify, consensus, rpc });
+    this.#monitor = new ServerMonitor({ ...this.#ports, id: this.id, notify, consensus, rpc, isWaiting });
     this.#monitor.alarm.start();
     return this.#monitor;
   }

@@ -4,6 +4,7 @@ import { messageOf } from '../../proto/errors.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
 import type { AgentConfig, HttpsConfig } from '../config/agent-config.ts';
 import { readCertificates } from '../config/sources/certificate-files.ts';
+import { type ReadText, readText } from '../config/sources/files.ts';
 import { enrollAgain, type HostSetup, setupOf } from '../enrollment/advice.ts';
 import { usedPart, validityOf } from '../enrollment/renewal.ts';
 import { critical, passing, type Result, skipped, warning } from './finding.ts';
@@ -12,14 +13,14 @@ const dayMs = 86_400_000;
 const warningDays = 30;
 const replace = 'Replace the file (see `rollcall tls`), then run `rollcall reload`.';
 
-export async function examineCertificates(config: AgentConfig): Promise<readonly Result[]> {
+export async function examineCertificates(config: AgentConfig, read = readText): Promise<readonly Result[]> {
   const { tls, https } = config;
   const unverified = unverifiedServers(config);
   const results = [
     ...(unverified === null ? [] : [warning(unverified.message, unverified.advice)]),
-    ...(tls === null ? [] : await examineFiles(tls, true, config.enrollment && setupOf(config))),
+    ...(tls === null ? [] : await examineFiles(tls, read, true, config.enrollment && setupOf(config))),
     // The CA of HTTPS verifies clients. A public CA may have signed the certificate.
-    ...(https === null ? [] : await examineFiles(https, false)),
+    ...(https === null ? [] : await examineFiles(https, read, false)),
   ];
   // RPC and HTTPS often use the same files.
   const distinct = [...new Map(results.map((result) => [result.Message, result])).values()];
@@ -28,10 +29,11 @@ export async function examineCertificates(config: AgentConfig): Promise<readonly
 
 async function examineFiles(
   files: HttpsConfig,
+  readPem: ReadText,
   needsCa: boolean,
   enrolled: HostSetup | null = null,
 ): Promise<Result[]> {
-  const read = await readCertificates(files).catch(messageOf);
+  const read = await readCertificates(files, readPem).catch(messageOf);
   if (typeof read === 'string')
     return [critical(`${read}.`, enrolled ? `If the clock is right, ${enrollAgain(enrolled)}.` : replace)];
   const [chain, authorities] = [parseAll(read.cert), parseAll(read.ca)];

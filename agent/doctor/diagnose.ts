@@ -2,6 +2,7 @@
 import { messageOf } from '../../proto/errors.ts';
 import { formatAddress, parseAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
+import { type ReadText, readText } from '../config/sources/files.ts';
 import { loadKeyring, ringOf } from '../gossip-runtime/keyring-file.ts';
 import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
 import { RealDisk } from '../host/disk.ts';
@@ -19,8 +20,19 @@ import { examineRights } from './rights.ts';
 /** A disk that hangs must not hide the other findings. Less than the 30 s that commands wait for a response. */
 const subjectTimeoutMs = 25_000;
 
+/** What the agent will have from systemd, and this process lacks. */
+export interface ServiceRights {
+  /** Also reads the credentials of the service. */
+  readonly read?: ReadText | undefined;
+  readonly mayUseLowPorts?: boolean | undefined;
+}
+
 /** Examines this host and its connections. `agent` is null outside of an agent. Never rejects. */
-export async function diagnose(config: AgentConfig, agent: RunningAgent | null): Promise<Diagnosis> {
+export async function diagnose(
+  config: AgentConfig,
+  agent: RunningAgent | null,
+  { read = readText, mayUseLowPorts = false }: ServiceRights = {},
+): Promise<Diagnosis> {
   const joins = resolveJoinAddresses(config);
   // A running agent has asked the servers itself, and has their keys.
   const reply = agent === null && config.enrollment !== null ? askWithFiles(config) : null;
@@ -47,10 +59,11 @@ export async function diagnose(config: AgentConfig, agent: RunningAgent | null):
       keys: await currentKeys(),
       token: agent === null ? config.aclTokens.agent : agent.token,
       servers: agent ? otherServers(config, agent) : ((await admission)?.servers.map(({ rpc }) => rpc) ?? []),
+      read,
       isAgentRunning: agent !== null,
     }),
   ];
-  const ports = agent === null ? examinePorts(config) : null;
+  const ports = agent === null ? examinePorts(config, mayUseLowPorts) : null;
   const subjects = {
     ...(ports && { ports }),
     ...(agent && { servers: examineServers(agent) }),
@@ -61,7 +74,7 @@ export async function diagnose(config: AgentConfig, agent: RunningAgent | null):
     reachability: Promise.resolve(ports).then(reachability),
     clock: agent === null ? Promise.resolve([skipped('Needs a running agent.')]) : examineClock(agent),
     keys: examineKeys(config, agent),
-    certificates: examineCertificates(config),
+    certificates: examineCertificates(config, read),
     heartbeat: examineHeartbeat(config),
     rights: examineRights(config),
     disk: examineDisk(config),

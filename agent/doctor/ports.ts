@@ -9,7 +9,7 @@ import { lockOwner } from '../host/folder-lock.ts';
 import { listenAdvice } from '../startup-errors.ts';
 import { codeOf, critical, orPassing, type Result, skipped } from './finding.ts';
 
-export async function examinePorts(config: AgentConfig): Promise<readonly Result[]> {
+export async function examinePorts(config: AgentConfig, mayUseLowPorts = false): Promise<readonly Result[]> {
   const { dataDir } = config;
   if (dataDir !== null && (await lockOwner(dataDir)) !== null) {
     return [
@@ -17,7 +17,10 @@ export async function examinePorts(config: AgentConfig): Promise<readonly Result
     ];
   }
   const ports = listenersOf(config).map(([, port]) => port);
-  return orPassing(await listenProblems(config, []), `The ports ${ports.join(', ')} are free.`);
+  return orPassing(
+    await listenProblems(config, mayUseLowPorts ? ['EACCES'] : []),
+    `The ports ${ports.join(', ')} are free.`,
+  );
 }
 
 /** Opens and closes each port. Errors with one of the `ignored` codes, such as EADDRINUSE, are left out. */

@@ -14,6 +14,7 @@ import type { OpenPorts } from '../../proto/schema/rpc/liveness.ts';
 import { parseAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { readTlsMaterial } from '../config/sources/certificate-files.ts';
+import type { ReadText } from '../config/sources/files.ts';
 import { thisHost } from '../config/sources/host-addresses.ts';
 import { readGreeting } from '../enrollment/connect.ts';
 import { codeOf, critical, passing, type Result, skipped } from './finding.ts';
@@ -27,6 +28,8 @@ export interface ReachabilityTest {
   readonly token: string | undefined;
   /** RPC addresses of other servers, `HOST:PORT`. */
   readonly servers: readonly string[];
+  /** Reads the certificate files. Default: from the disk. */
+  readonly read?: ReadText;
   /** Otherwise this process listens on the ports of the agent during the test. */
   readonly isAgentRunning: boolean;
 }
@@ -53,9 +56,9 @@ export async function examineReachability(test: ReachabilityTest): Promise<Resul
 type Answer = { readonly server: string; readonly address: string; readonly open: OpenPorts };
 
 /** Rejects if no server answers. */
-async function askServers({ config, keys, token, servers }: ReachabilityTest, name: string) {
+async function askServers({ config, keys, token, servers, read }: ReachabilityTest, name: string) {
   const { nodeName: node, advertise, bind, ports } = config;
-  const material = config.tls && (await readTlsMaterial(config.tls, config.datacenter));
+  const material = config.tls && (await readTlsMaterial(config.tls, config.datacenter, read));
   const rpcHost = makeRpcHost({
     clock: hostClock(),
     random: hostRandom(),

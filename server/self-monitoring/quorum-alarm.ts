@@ -28,6 +28,8 @@ export interface QuorumAlarmOptions {
   readonly consensus: Consensus;
   readonly gossip: Pick<GossipView, 'members'>;
   rpc(server: ServerId): Rpc;
+  /** After its start, a server runs no Raft and calls no other server until enough of them have confirmed its node id. */
+  isWaiting(): boolean;
 }
 
 type Loss = Pick<Notice, 'incident' | 'alerts' | 'total' | 'createdMs' | 'context'>;
@@ -181,7 +183,7 @@ export class QuorumAlarm {
 
   /** The servers that are down are the usual cause. */
   #describe(cause?: string): Loss {
-    const { gossip, consensus, clock } = this.#options;
+    const { gossip, consensus, clock, isWaiting } = this.#options;
     const createdMs = clock.wallMs();
     const alerts = gossip
       .members()
@@ -200,17 +202,21 @@ export class QuorumAlarm {
         resolvedMs: null,
         labels: { datacenter: member.datacenter },
       }));
-    const { index, electedTerm } = consensus.fsm.state;
     const { commit, term } = consensus.raftNode.status();
-    // A server that still waits for the others has not applied its log, so its state may have the term of an earlier loss.
-    const period = this.#progress?.period ?? `${index < commit ? term : electedTerm}`;
+    // A waiting server has not applied its log. The commit index tells its loss from an earlier one in the same term.
+    const ownPeriod = isWaiting() ? `${term}-0-${commit}` : `${consensus.fsm.state.electedTerm}`;
+    const period = this.#progress?.period ?? ownPeriod;
     // A server that is cut off twice must not repeat a key.
     const incident =
       period === this.#lastPeriod ? `quorum-${period}-${Math.round(createdMs)}` : `quorum-${period}`;
     this.#lastPeriod = period;
     const advice =
       'All servers are alive in gossip. Check their disks, and the firewall and the MTU between their RPC ports.';
-    const context = cause ?? `${this.#describeMinority()} ${alerts.length === 0 ? advice : ''}`.trim();
+    const context =
+      cause ??
+      (isWaiting()
+        ? `Server ${this.#name()} has started and cannot reach enough other servers for a quorum. Start them. If they run and reach each other, they still notify failures.`
+        : `${this.#describeMinority()} ${alerts.length === 0 ? advice : ''}`.trim());
     return { incident, alerts, total: alerts.length, createdMs, context };
   }
 

@@ -1,5 +1,6 @@
 /** The part of self-monitoring that runs on every server, with or without a leader. */
 import { dirname } from 'node:path';
+import { ExpectedError } from '../../proto/errors.ts';
 import type { Disk } from '../../proto/host.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import type { ProbeAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
@@ -26,10 +27,12 @@ export class ServerMonitor {
     this.alarm = new QuorumAlarm(options, new SentAlarms(options.disk, folder));
   }
 
-  /** Answers a probe of the leader. */
+  /** Answers a probe of the leader. Rejects with NO_LEADER until this server runs Raft, because it does not vote before that. */
   async probe({ padding, period }: ParamsOf<'server.probe'>): Promise<ProbeAnswer> {
-    const { clock, consensus, notify } = this.#options;
+    const { clock, consensus, notify, isWaiting } = this.#options;
     if (period !== '') this.alarm.noteProgress(period);
+    if (isWaiting())
+      throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
     const { problem, space } = await this.#disk.run();
     const ofRaft = consensus.isDamaged ? 'its Raft log is corrupt' : consensus.raftNode.halted?.message;
     return {

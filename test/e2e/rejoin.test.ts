@@ -1,6 +1,6 @@
 /** An enrolled host that has lost contact with its cluster returns by itself, or says what repairs it. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
@@ -179,6 +179,7 @@ test('a copy of a host is told that it is one and what to delete, and that advic
     expect(copy.log()).toMatch(advice);
   }
   expect(await copy.run('doctor', '--config', `${copy.home}/etc`)).toMatch(advice);
+  rmSync(`${copy.home}/etc/admin.token`);
   expect(await copy.enroll(s1, 'client', '--node', 'web-1')).toMatch(
     /^1 .*whose agent runs at .*If this host is a copy/,
   );

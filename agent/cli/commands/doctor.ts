@@ -12,7 +12,7 @@ import { adviceFor } from '../output/advice.ts';
 import { paintStatus } from '../output/colors.ts';
 import { wrap } from '../output/width.ts';
 import { type Display, Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
-import { becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
+import { becomeOwner, becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
 import type { ServiceUnit } from '../validate/service-unit.ts';
 import { startProblemsOf } from '../validate/start-problems.ts';
 import { requestOf, withAgentFlags } from './agent.ts';
@@ -74,7 +74,11 @@ async function examineHost(flags: Parameters<typeof requestOf>[0], io: Io): Prom
   });
   if (config === null) return { Node: '', Findings: problems.map(asFinding) };
   const ofStart = await startProblemsOf(config, unit);
-  const { Node, Findings } = await diagnose(config, null);
+  const { Node, Findings } = await diagnose(
+    config,
+    null,
+    unit && { ...unit, read: hostOfService(unit).read },
+  );
   // Both find ports that are in use.
   const isNew = ({ message }: Problem) => !Findings.some(({ Message }) => Message.includes(message));
   return { Node, Findings: [...[...problems, ...ofStart.filter(isNew)].map(asFinding), ...Findings] };
@@ -95,9 +99,7 @@ async function loadAsAgent(request: LoadRequest, io: Io): Promise<LoadResult & {
   const dataDir = process.geteuid?.() === 0 ? loaded.config?.dataDir : null;
   const owner = dataDir ? await stat(dataDir).catch(() => null) : null;
   if (!owner?.uid) return loaded;
-  process.setgroups!([owner.gid]);
-  process.setgid!(owner.gid);
-  process.setuid!(owner.uid);
+  becomeOwner(owner);
   return loadConfig(request);
 }
 

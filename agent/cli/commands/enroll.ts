@@ -145,13 +145,17 @@ async function requireSameCluster(files: HostFiles, { caFingerprint }: JoinToken
 
 async function enroll(attempt: Attempt): Promise<Outcome> {
   const { token, cluster, plan, files } = attempt;
+  const validity = await certificateValidity(files, cluster.ca);
+  // Before the request, which would replace the tokens of the original if this host is a copy.
+  const reply = validity === null ? null : await askWithOwnCertificate(attempt);
+  const member = reply?.outcome === 'admitted' ? reply.member : null;
+  await refuseCopy(attempt, member);
   let answer = await ask(attempt);
   if (answer.outcome === 'keyRevoked') {
     await files.forgetSecrets();
     answer = await ask(attempt);
   }
   if (answer.outcome === 'granted') {
-    await refuseCopy(attempt, answer.member);
     await install(attempt, answer);
     const certificateTtl =
       token.role === 'server' && !plan.exists ? formatDuration(answer.certificateTtlMs) : undefined;
@@ -162,20 +166,17 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
       note: '',
       gossipKeys: [answer.gossipKey],
       servers: answer.servers,
-      member: answer.member,
+      member,
     };
   }
   const reason = reasonOf(answer, attempt);
-  const validity = await certificateValidity(files, cluster.ca);
   const isComplete = plan.exists && !files.hasChanged && validity !== null && validity.untilMs > Date.now();
   const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
   // Configuration management repeats the command long after the token has expired.
-  if (isEnrolled && isComplete) {
+  if (isEnrolled && isComplete && reply !== null) {
     const note = `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
-    const reply = await askWithOwnCertificate(attempt);
     if (reply.outcome === 'lockedOut')
       throw new Exit(exitFailed, stripControlChars(`${reply.message} ${reply.advice}`));
-    await refuseCopy(attempt, reply.member);
     const needsRestart = plan.textWith({ join: undefined }) !== null;
     await storeServers(attempt, reply.servers);
     return { ...reply, needsRestart, note };
@@ -191,8 +192,7 @@ async function refuseCopy(
 ): Promise<void> {
   const { nodeName, advertise, bind } = plan.config;
   const ownAddress = formatAddress({ host: advertise.host, port: advertise.port || bind.port });
-  // A host that has just generated its key is no copy, even if a removed host still uses the name.
-  if (member === null || member.address === ownAddress || files.hasChanged) return;
+  if (member === null || member.address === ownAddress) return;
   // The agent of this host may still run with its old address.
   if (member.nodeId === (await files.nodeId()) && (await lockOwner(files.dataDir)) !== null) return;
   const advice = enrollCopy({ configDir: files.configDir, dataDir: files.dataDir, role });

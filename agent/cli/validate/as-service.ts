@@ -1,5 +1,5 @@
 /** Lets `rollcall validate` and `rollcall doctor` see the files as the systemd service would. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
@@ -79,6 +79,16 @@ export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceU
       `rollcall.service cannot run as the user ${user}: ${messageOf(error).trim().split('\n').at(-1)}`,
     );
   }
+}
+
+/** Changes the user and groups of this process, which must be root, to those of the owner of a file, for good. */
+export function becomeOwner({ uid, gid }: { readonly uid: number; readonly gid: number }): void {
+  // The owner may have no entry in /etc/passwd, as in a container.
+  const groups = spawnSync('id', ['-G', `${uid}`], { encoding: 'utf8' }).stdout?.match(/\d+/g) ?? [];
+  const all = groups.length > 0 ? groups.map(Number) : [gid];
+  process.setgroups!(all);
+  process.setgid!(all[0]!);
+  process.setuid!(uid);
 }
 
 /** This host with the environment, the working directory and the credentials of the service. */

@@ -118,6 +118,16 @@ step('a first server that was reinstalled joins the cluster, and creates no seco
   await waitUntilHealthy(servers, [rpmHost]);
 });
 
+step(
+  'it refuses a host that belongs to a cluster without being enrolled, and leaves its agent running',
+  async () => {
+    const pid = await agentPid(rpmHost);
+    await rpmHost.run('rm /etc/rollcall.d/enrollment.yaml');
+    expect((await playbook(next, '--limit rpm-1')).output).toContain('was set up by hand');
+    expect(await agentPid(rpmHost)).toBe(pid);
+  },
+);
+
 async function prepareInventory(): Promise<void> {
   await run(['cp', '--recursive', `${root}examples/ansible/.`, folder]);
   await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${folder}/key`]);

@@ -111,11 +111,12 @@ test('a restarted server ends its alarm when it learns of progress only from ano
 });
 
 test('a server that returns alone after all have ended raises the alarm, and ends it when the others return', async () => {
-  const { system, leader, followers, wait, told } = await startSystem();
+  const { system, leader, followers, wait, told, received } = await startSystem();
   for (const server of system.servers) server.end('kill');
   leader.start();
   await wait(90);
   expect(told()).toEqual(['quorum_lost']);
+  expect(received()[0]!.text).toContain('cannot reach enough other servers for a quorum. Start them.');
   for (const server of followers) server.start();
   await wait(60);
   expect(told().filter((text) => text.startsWith('quorum'))).toEqual(['quorum_lost', 'quorum_back']);

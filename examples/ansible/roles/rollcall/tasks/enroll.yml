@@ -24,6 +24,11 @@
         fail_msg: "There is no cluster yet. Run the playbook for {{ rollcall_servers[0] }} first."
         quiet: true
 
+    - name: Stop an agent that was started before the enrollment
+      ansible.builtin.systemd:
+        name: rollcall
+        state: stopped
+
     # These tasks see tokens, so Ansible must not log them. The last task shows their error messages, which contain no token.
     - name: Create the cluster
       ansible.builtin.command:
@@ -74,7 +79,3 @@
       vars:
         rollcall_failures: "{{ [rollcall_init, rollcall_token, rollcall_enroll] | selectattr('rc', 'defined') | rejectattr('rc', 'eq', 0) | list }}"
       when: rollcall_failures | length > 0
-
-    - name: Restart an agent that was started before the enrollment
-      ansible.builtin.command: systemctl try-restart rollcall
-      changed_when: true

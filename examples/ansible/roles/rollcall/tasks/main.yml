@@ -14,14 +14,19 @@
   changed_when: false
   check_mode: false
 
-# The role could neither ask such a server for the health of its cluster nor enroll it.
-- name: Refuse a host that belongs to a cluster without being enrolled
+- name: Find out whether this host belongs to a cluster without being enrolled
   ansible.builtin.command: grep --quiet --no-messages '"clusterId":."' /var/lib/rollcall/meta.json
   register: rollcall_has_cluster
-  failed_when: rollcall_has_cluster.rc == 0
+  failed_when: false
   changed_when: false
   check_mode: false
   when: rollcall_enrolled.rc != 0
+
+# The role could neither ask such a server for the health of its cluster nor enroll it.
+- name: Refuse such a host
+  ansible.builtin.fail:
+    msg: This host belongs to a cluster that was set up by hand, or has lost its enrollment. Run `rollcall doctor` there.
+  when: rollcall_has_cluster.rc | default(1) == 0
 
 - name: Install or upgrade the package
   ansible.builtin.include_tasks: install.yml

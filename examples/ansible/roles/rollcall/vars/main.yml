@@ -2,7 +2,7 @@
 rollcall_servers: "{{ groups['rollcall_servers'] }}"
 rollcall_role: "{{ 'server' if inventory_hostname in rollcall_servers else 'client' }}"
 
-# A host is enrolled if it has both files. Purging the package deletes only the first, and an interrupted enrollment lacks the second.
+# A host is enrolled if it has both files. An interrupted enrollment lacks the second.
 rollcall_enrollment_test: test -e /var/lib/rollcall/enrollment/cert.pem -a -e /etc/rollcall.d/enrollment.yaml
 
 # dpkg and rpm write a prerelease such as 1.0.0-rc.1 as 1.0.0~rc.1.
