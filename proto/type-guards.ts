@@ -21,3 +21,8 @@ export function isIntegerIn(value: unknown, min: number, max = Number.MAX_SAFE_I
 export function isOneOf<Word extends string>(value: unknown, words: readonly Word[]): value is Word {
   return (words as readonly unknown[]).includes(value);
 }
+
+/** Looks up a key that a user has chosen. `map[key]` would find a function of `Object` for a key such as `constructor`. */
+export function ownValue<Value>(map: Readonly<Record<string, Value>>, key: string): Value | undefined {
+  return Object.hasOwn(map, key) ? map[key] : undefined;
+}

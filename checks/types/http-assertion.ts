@@ -1,7 +1,9 @@
 /** Compares an HTTP response to the `assert` key of a check. */
+
 import type { HttpResponse } from '../../proto/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
 import { matchesStars } from '../../proto/text/glob.ts';
+import { ownValue } from '../../proto/type-guards.ts';
 import { textOf } from '../output-buffer.ts';
 
 const dayMs = 86_400_000;
@@ -66,7 +68,7 @@ function statusFailures({ statuses }: HttpAssertion, { status }: HttpResponse): 
 
 function headerFailures({ headers }: HttpAssertion, response: HttpResponse): Failure[] {
   return headers.flatMap(({ name, pattern }) => {
-    const value = response.headers[name];
+    const value = ownValue(response.headers, name);
     if (value === undefined) return [failure(`header ${name} is missing`)];
     // Upper and lower case are equal in most headers.
     return matchesStars(pattern.toLowerCase(), value.toLowerCase())

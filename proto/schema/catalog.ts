@@ -1,5 +1,6 @@
 /** Rows of the catalog. The HTTP API converts them to Consul's format. */
 import { z } from 'zod';
+import { catalogDefinition } from './check-definition.ts';
 import { checkStatus, nodeState } from './status.ts';
 
 const texts = z.record(z.string(), z.string());
@@ -78,7 +79,7 @@ export const checkRow = z.object({
   /** Consul's `Type`: ttl, http, tcp, script … or ''. */
   type: z.string(),
   /** Consul's `Definition` of a catalog check. For an agent's own, see `check-labels.ts`. */
-  definition: z.record(z.string(), z.unknown()),
+  definition: catalogDefinition,
   createIndex: index,
   modifyIndex: index,
 });

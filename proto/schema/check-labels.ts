@@ -3,7 +3,6 @@
  *
  *     Definition: { Labels: { team: shop }, DependsOn: [{ Node: router-1 }], StartPeriodMs: 0, AffectsDiscovery: false }
  */
-import { isRecord } from '../type-guards.ts';
 import { agentPrefix, isReservedCheckId } from './built-in-checks.ts';
 import type { CheckRow } from './catalog.ts';
 import { startPeriodDefaultMs } from './constants.ts';
@@ -53,20 +52,16 @@ export function withLabels({
   };
 }
 
-/** Of an external check, the values may be of any type. */
 export function labelsOf(row: Row | undefined): Readonly<Record<string, string>> {
-  const labels = row?.definition.Labels;
-  return isRecord(labels) ? (labels as Record<string, string>) : none;
+  return row?.definition.Labels ?? none;
 }
 
-/** Dependencies that an external check has in another form are left out. */
 export function dependenciesOf(row: Row | undefined): readonly Dependency[] {
-  const list = row?.definition.DependsOn;
-  if (!Array.isArray(list)) return [];
-  return list.filter(isRecord).map(({ Node, Service, Check }) => ({
-    node: textOf(Node),
-    service: textOf(Service),
-    check: textOf(Check),
+  const list = row?.definition.DependsOn ?? [];
+  return list.map(({ Node = '', Service = '', Check = '' }) => ({
+    node: Node,
+    service: Service,
+    check: Check,
   }));
 }
 
@@ -81,10 +76,5 @@ export function affectsDiscovery({
 /** In milliseconds. Built-in checks have none, because they are added when they fail. */
 export function startPeriodOf({ id, definition }: Pick<CheckRow, 'id' | 'definition'>): number {
   if (isReservedCheckId(id)) return 0;
-  const { StartPeriodMs: periodMs } = definition;
-  return typeof periodMs === 'number' && Number.isFinite(periodMs) ? periodMs : startPeriodDefaultMs;
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
+  return definition.StartPeriodMs ?? startPeriodDefaultMs;
 }

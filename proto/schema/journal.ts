@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { agentSettings, ownCheck, ownService } from './catalog.ts';
+import { evidence } from './evidence.ts';
 import { checkStatus } from './status.ts';
 
 const observed = {
@@ -50,7 +51,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
     ...observed,
     event: z.enum(['security.rejected', 'security.name_conflict', 'agent.stalled', 'agent.clock_jumped']),
     output: z.string(),
-    evidence: z.json(),
+    evidence,
   }),
 ]);
 export type JournalRecord = z.infer<typeof journalRecord>;

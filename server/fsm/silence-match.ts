@@ -1,7 +1,9 @@
 /** Which silence applies to an alert at a given time. */
+
 import type { Silence, SilenceMatch, SilenceStatus } from '../../proto/schema/rpc/silences.ts';
 import { type NextTime, parseCron } from '../../proto/text/cron.ts';
 import { matchesGlob } from '../../proto/text/glob.ts';
+import { ownValue } from '../../proto/type-guards.ts';
 
 /** What patterns are compared with. Names that do not apply are ''. */
 export interface Target {
@@ -22,7 +24,9 @@ export function matchesTarget(match: SilenceMatch, target: Target): boolean {
     matchesOne(match.service, [target.service, target.serviceName]) &&
     matchesOne(match.check, [target.check, target.checkName]) &&
     matchesOne(match.tag, target.tags) &&
-    Object.entries(match.labels).every(([name, pattern]) => matchesOne(pattern, [target.labels[name] ?? '']))
+    Object.entries(match.labels).every(([name, pattern]) =>
+      matchesOne(pattern, [ownValue(target.labels, name) ?? '']),
+    )
   );
 }
 

@@ -1,6 +1,7 @@
 /** Schemas and descriptions of the routes in `catalog-register.ts`. Converts their bodies to commands for the Raft log. */
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { type CatalogDefinition, catalogDefinition } from '../../../proto/schema/check-definition.ts';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { mainPort, servicePorts } from '../../../proto/schema/definitions/service-ports.ts';
 import { durationFromNanoseconds, formatDuration } from '../../../proto/text/duration.ts';
@@ -190,31 +191,33 @@ function checkOf(input: z.output<typeof checkInput>, node: string): Register['ch
   };
 }
 
-/** Consul's spelling of the keys in a check definition. Durations are shown as strings, also if they arrive as nanoseconds. */
-const definitionKeys = ['HTTP', 'Header', 'Method', 'Body', 'TLSSkipVerify', 'TLSServerName', 'TCP'];
-const durationKeys = ['Interval', 'Timeout', 'DeregisterCriticalServiceAfter'];
+/** Durations are shown as strings, also if they arrive as nanoseconds. */
+const durationKeys = ['Interval', 'Timeout', 'TTL', 'DeregisterCriticalServiceAfter'];
 
-/** Consul's spelling by the lower-case spelling. */
+/** The spelling of the keys in a check definition, by their lower-case spelling. */
 const spelling = new Map([
-  ...definitionKeys.map((key) => [key.toLowerCase(), key] as const),
-  ...durationKeys.map((key) => [key.toLowerCase(), key] as const),
+  ...Object.keys(catalogDefinition.shape).map((key) => [key.toLowerCase(), key] as const),
   ...durationKeys.map((key) => [`${key}Duration`.toLowerCase(), key] as const),
 ]);
 
-/** Unknown keys are stored unchanged. */
-function definitionOf(given: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const entries = Object.entries(given).map(([key, value]): [string, unknown] => {
-    const known = spelling.get(key.replaceAll('_', '').toLowerCase()) ?? key;
-    return [known, durationKeys.includes(known) ? durationText(value) : value];
+/** Unknown keys are ignored, as in Consul. Throws BAD_REQUEST, which names the field, for a value of the wrong type or size. */
+function definitionOf(given: Readonly<Record<string, unknown>>): CatalogDefinition {
+  const entries = Object.entries(given).flatMap(([givenKey, givenValue]) => {
+    const key = spelling.get(givenKey.replaceAll('_', '').toLowerCase());
+    const value = key !== undefined && durationKeys.includes(key) ? durationText(givenValue) : givenValue;
+    return key === undefined || value === null || value === '' || value === '0s' ? [] : [[key, value]];
   });
-  return Object.fromEntries(entries.filter(([, value]) => value !== null && value !== '' && value !== '0s'));
+  const { data, error } = catalogDefinition.safeParse(Object.fromEntries(entries));
+  if (error === undefined) return data;
+  const { path, message } = error.issues[0]!;
+  throw new ExpectedError('BAD_REQUEST', `Request decode failed: Definition.${path.join('.')}: ${message}`);
 }
 
 function durationText(value: unknown): unknown {
   return typeof value === 'number' ? formatDuration(durationFromNanoseconds(value)) : value;
 }
 
-function checkTypeOf(definition: Readonly<Record<string, unknown>>): string {
+function checkTypeOf(definition: CatalogDefinition): string {
   if (definition.HTTP !== undefined) return 'http';
   return definition.TCP === undefined ? '' : 'tcp';
 }

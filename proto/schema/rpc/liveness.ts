@@ -1,17 +1,12 @@
 /** What members observe about each other, and how the leader verifies it. */
 import { z } from 'zod';
+import { evidence } from '../evidence.ts';
 import type { PingResult } from '../member-report.ts';
 import { call, type Nothing } from './wire.ts';
-
-/** Maximum length of the evidence, because every server stores it in the event log. */
-const evidenceLengthMax = 64 * 1024;
 
 const count = z.int().nonnegative();
 const name = z.string().min(1).max(512);
 const nodeId = z.string().max(512);
-const evidence: z.ZodType<unknown> = z
-  .json()
-  .refine((value) => JSON.stringify(value).length <= evidenceLengthMax, 'is too long');
 
 const observation = z.object({
   node: name,
@@ -25,7 +20,7 @@ const observation = z.object({
   /** Node name. The node itself, if it has announced that it exits because of an error, or reports its own absence. */
   observer: name,
   /** Null unless the observer itself declared the failure. */
-  evidence,
+  evidence: evidence as z.ZodType<unknown>,
 });
 /** The state of a node as one member saw it. Times are ages, because the clocks of hosts differ. */
 export type Observation = Readonly<z.infer<typeof observation>>;

@@ -1,6 +1,8 @@
 /** Title and text of notifications. `notify.templates` in the configuration replaces the defaults. */
+
 import { labelPrefix, type NotificationPlaceholder } from '../../../proto/schema/notify/placeholders.ts';
 import { fillPlaceholders } from '../../../proto/text/placeholders.ts';
+import { ownValue } from '../../../proto/type-guards.ts';
 import { type Content, durationOf, memberLines, summaryOf, timeOf } from './message-text.ts';
 
 export type { Content } from './message-text.ts';
@@ -29,7 +31,7 @@ function render(template: string, content: Content, atMs: number): string {
   const text = fillPlaceholders(template, (name) => {
     if (!name.startsWith(labelPrefix)) return values[name as NotificationPlaceholder](content, atMs);
     const label = name.slice(labelPrefix.length);
-    return common(content, ({ labels }) => labels[label] ?? '');
+    return common(content, ({ labels }) => ownValue(labels, label) ?? '');
   });
   return text.replace(controls, '').trim();
 }

@@ -46,7 +46,7 @@ test('a check definition keeps unknown keys, and its durations are strings', asy
       CheckID: 'web',
       Status: 'critical',
       Type: 'http',
-      Definition: { HTTP: 'http://x/', Interval: '10s', Timeout: '5s', Mine: 1 },
+      Definition: { HTTP: 'http://x/', Interval: '10s', Timeout: '5s' },
     },
   ]);
 });
@@ -132,3 +132,26 @@ test('a registration that the servers reject has status 500, as in Consul', asyn
   const { status, text } = await api.request('/v1/catalog/register', { json });
   expect([status, text]).toEqual([500, rejection.message]);
 });
+
+const nested = (depth: number): unknown => (depth === 0 ? 1 : [nested(depth - 1)]);
+
+test.each([
+  [{ Labels: { team: 7 } }, 'Definition.Labels.team: '],
+  [{ labels: ['shop'] }, 'Definition.Labels: '],
+  [
+    { Labels: Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`k${at}`, ''])) },
+    'at most 128 keys',
+  ],
+  [{ DependsOn: [{ Node: true }] }, 'Definition.DependsOn.0.Node: '],
+  [{ Header: { a: nested(20) } }, 'Definition.Header.a.0: '],
+  [{ StartPeriodMs: '1m' }, 'Definition.StartPeriodMs: '],
+])(
+  'a definition with a wrong value is refused with its field, and nothing is written (%#)',
+  async (Definition, field) => {
+    const api = await startApi();
+    const json = { Node: 'ext', Address: '10.0.0.1', Check: { Name: 'c', Definition } };
+    const answer = await api.request('/v1/catalog/register', { json });
+    expect(answer).toMatchObject({ status: 400, text: expect.stringContaining(field) });
+    expect(api.server.writes).toEqual([]);
+  },
+);

@@ -52,10 +52,3 @@ test.each([
 ])('%j is rejected with its key', (fields, error) => {
   expect(errorsOf(fields)).toEqual([expect.stringMatching(error)]);
 });
-
-test('labels and dependencies of external checks may have any form', () => {
-  const definition = { Labels: ['a'], DependsOn: ['b', { Node: 1 }, { Node: 'c' }] };
-  expect(labelsOf({ definition })).toEqual({});
-  expect(dependenciesOf({ definition }).map(({ node }) => node)).toEqual(['', 'c']);
-  expect(dependenciesOf({ definition: { DependsOn: 'b' } })).toEqual([]);
-});

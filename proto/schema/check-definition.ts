@@ -1,0 +1,62 @@
+/**
+ * The `Definition` of a check in the catalog. It comes from API clients and agents, and the state machine reads it, so it has only
+ * known keys with known types: a value that makes the state machine throw would end every server, again at each start.
+ */
+import { z } from 'zod';
+
+/** An applied check has up to 32 labels and 64 dependencies of its own, and as many of its target or service. */
+const labelsMax = 128;
+const dependenciesMax = 256;
+const headersMax = 256;
+
+const text = z.string().max(65_536).optional();
+const texts = z.array(z.string().max(65_536)).max(256);
+const flag = z.boolean().optional();
+
+function mapOf<Value extends z.ZodType>(value: Value, keysMax: number) {
+  return z
+    .record(z.string().max(256), value)
+    .refine((map) => Object.keys(map).length <= keysMax, `must have at most ${keysMax} keys`)
+    .optional();
+}
+
+export const catalogDefinition = z.strictObject({
+  // These keys are Consul's. rollcall only stores them, for programs such as consul-esm.
+  HTTP: text,
+  Header: mapOf(texts, headersMax),
+  Method: text,
+  Body: text,
+  DisableRedirects: flag,
+  TLSServerName: text,
+  TLSSkipVerify: flag,
+  TCP: text,
+  TCPUseTLS: flag,
+  UDP: text,
+  H2PING: text,
+  H2PingUseTLS: flag,
+  GRPC: text,
+  GRPCUseTLS: flag,
+  OSService: text,
+  ScriptArgs: texts.optional(),
+  DockerContainerID: text,
+  Shell: text,
+  AliasNode: text,
+  AliasService: text,
+  SessionName: text,
+  OutputMaxSize: z.int().optional(),
+  // Durations, such as `10s`.
+  Interval: text,
+  Timeout: text,
+  TTL: text,
+  DeregisterCriticalServiceAfter: text,
+  // These keys are rollcall's; see `check-labels.ts`.
+  StartPeriodMs: z.number().nonnegative().optional(),
+  AffectsDiscovery: flag,
+  Scheduled: flag,
+  Labels: mapOf(z.string().max(4_096), labelsMax),
+  DependsOn: z
+    .array(z.strictObject({ Node: text, Service: text, Check: text }))
+    .max(dependenciesMax)
+    .optional(),
+});
+export type CatalogDefinition = z.infer<typeof catalogDefinition>;

@@ -1,0 +1,22 @@
+/** The `Evidence` that an agent sends for an event: any JSON within limits, because every server stores, compares and prints it. */
+import { z } from 'zod';
+import { isRecord } from '../type-guards.ts';
+
+/** Characters of its JSON text. */
+const lengthMax = 64 * 1024;
+/** `{ probes: [{ at: 1 }] }` has the depth 3. */
+const depthMax = 16;
+
+type Json = z.core.util.JSONType;
+
+export const evidence = z.custom<Json>(
+  (value) => isJson(value, depthMax) && JSON.stringify(value).length <= lengthMax,
+  `must be JSON of at most ${lengthMax} characters and ${depthMax} levels`,
+);
+
+function isJson(value: unknown, levelsLeft: number): boolean {
+  if (value === null || typeof value === 'string' || typeof value === 'boolean') return true;
+  if (typeof value === 'number') return Number.isFinite(value);
+  const isContainer = Array.isArray(value) || (isRecord(value) && !(value instanceof Uint8Array));
+  return isContainer && levelsLeft > 0 && Object.values(value).every((each) => isJson(each, levelsLeft - 1));
+}
