@@ -23,6 +23,7 @@ import { Exit, exitFailed } from '../terminal.ts';
 import { followAddress, withAddress } from './own-address.ts';
 import { openCheckHost, openHost } from './real-host.ts';
 import { type ServiceManager, serviceManager } from './service-manager.ts';
+import { Signals } from './signals.ts';
 import { TlsReloader } from './tls-reloader.ts';
 
 /** The process exits if stopping the agent takes longer. Everything on disk is valid at any time. */
@@ -36,13 +37,14 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
   const manager = serviceManager(logger);
   const uncaught = handleUncaughtErrors(logger);
   const tls = new TlsReloader();
+  const signals = new Signals();
   let folder: DataFolder | undefined;
   try {
     const certificate = await openOwnCertificate(config, tls);
     await tls.use(config);
     const opened = await openHost(config, logger, tls);
     folder = opened.folder;
-    let run: Run = { ...opened, config, reload, logger, tls, certificate, manager, uncaught };
+    let run: Run = { ...opened, config, reload, logger, tls, certificate, manager, signals, uncaught };
     let end = await runOnce(run);
     while (end !== null) {
       if (isExpected(end, 'NODE_ID_IN_USE')) await takeNewNodeId(folder, config, end, logger);
@@ -54,6 +56,7 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
     throw isUserError(error) ? new Exit(exitFailed, oneLine(error)) : error;
   } finally {
     await folder?.release();
+    signals.close();
   }
 }
 
@@ -88,6 +91,7 @@ interface Run {
   readonly tls: TlsReloader;
   readonly certificate: OwnCertificate | undefined;
   readonly manager: ServiceManager;
+  readonly signals: Signals;
   readonly uncaught: UncaughtErrors;
 }
 
@@ -104,6 +108,7 @@ async function runOnce({
   tls,
   certificate,
   manager,
+  signals,
   uncaught,
 }: Run): Promise<Error | AgentConfig | null> {
   let current = config;
@@ -135,7 +140,7 @@ async function runOnce({
       onEnd: (failure) => end(failure),
     });
     logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
-    const removeSignalHandlers = handleSignals(agent, logger, manager, () => {
+    const removeSignalHandlers = handleSignals({ signals, logger, manager }, agent, () => {
       newAddress = null;
       end(null);
     });
@@ -196,25 +201,26 @@ async function takeNewNodeId(
   throw new Exit(exitFailed, text);
 }
 
-/** SIGTERM and SIGINT stop the agent; a second one exits at once. SIGHUP reloads the configuration. */
-function handleSignals(agent: Agent, logger: Logger, manager: ServiceManager, end: () => void): () => void {
-  let isStopping = false;
-  const onStop = (signal: NodeJS.Signals) => {
-    if (isStopping) process.exit(exitFailed);
-    isStopping = true;
-    logger.info(`${signal}: leaving`);
-    end();
-  };
-  const onReload = () => {
-    manager.reloading();
-    // The agent logs what is wrong with the configuration, and continues with the old one.
-    agent.reload().then(
-      () => manager.ready(),
-      () => manager.ready(),
-    );
-  };
-  process.on('SIGTERM', onStop).on('SIGINT', onStop).on('SIGHUP', onReload);
-  return () => process.off('SIGTERM', onStop).off('SIGINT', onStop).off('SIGHUP', onReload);
+/** Returns the function that ends the handling. */
+function handleSignals(
+  { signals, logger, manager }: Pick<Run, 'signals' | 'logger' | 'manager'>,
+  agent: Agent,
+  end: () => void,
+): () => void {
+  return signals.handle({
+    onStop(signal) {
+      logger.info(`${signal}: leaving`);
+      end();
+    },
+    onReload() {
+      manager.reloading();
+      // The agent logs what is wrong with the configuration, and continues with the old one.
+      agent.reload().then(
+        () => manager.ready(),
+        () => manager.ready(),
+      );
+    },
+  });
 }
 
 /** Logs warnings. Throws BAD_REQUEST with all errors, one per line. */
