@@ -53,6 +53,7 @@ export interface Grant {
   readonly gossipKey: string;
   /** Without the enrolling host itself. */
   readonly servers: readonly ServerAddresses[];
+  readonly member: RunningMember | null;
 }
 
 export type Refusal =

@@ -84,7 +84,7 @@ export async function answerRejoin(
   };
 }
 
-function runningMember({ gossip }: RejoinPorts, node: string): RunningMember | null {
+export function runningMember({ gossip }: RejoinPorts, node: string): RunningMember | null {
   const member = gossip.members().find((each) => each.name === node && isReachable(each));
   return member === undefined ? null : { nodeId: member.id, address: formatAddress(member) };
 }

@@ -18,7 +18,7 @@ import { enrollmentRequest, rejoinRequest } from '../../proto/schema/rpc/enrollm
 import { refusalOf } from '../fsm/enrollment-rules.ts';
 import type { Authority } from './authority.ts';
 import { Refusals } from './refusals.ts';
-import { answerRejoin, otherServers, type RejoinPorts } from './rejoin.ts';
+import { answerRejoin, otherServers, type RejoinPorts, runningMember } from './rejoin.ts';
 
 export interface EnrollmentSessionsPorts extends RejoinPorts {
   readonly authority: Authority;
@@ -134,6 +134,7 @@ export class EnrollmentSessions {
       certificateTtlMs: authority.certificateTtlMs,
       gossipKey: Buffer.from(keyring().keys[0]!).toString('base64'),
       servers: otherServers(this.#ports, host.node),
+      member: runningMember(this.#ports, host.node),
     };
   }
 }

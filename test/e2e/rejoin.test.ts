@@ -183,6 +183,8 @@ test('a copy of a host is told that it is one and what to delete, and that advic
   expect(await copy.enroll(s1, 'client', '--node', 'web-1')).toMatch(
     /^1 .*whose agent runs at .*If this host is a copy/,
   );
+  rmSync(`${copy.home}/data/enrollment/cert.pem`);
+  expect(await copy.enroll(s1, 'client', '--node', 'web-1')).toMatch(/^1 .*If this host is a copy/);
   const refusal = await copy.enroll(s1);
   expect(refusal).toMatch(/^1 .*has the key of web-1, so it cannot enroll as web-2\. If it is a copy/);
   deleteAsAdvised(refusal);

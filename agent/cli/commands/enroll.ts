@@ -147,15 +147,18 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
   const { token, cluster, plan, files } = attempt;
   const validity = await certificateValidity(files, cluster.ca);
   // Before the request, which would replace the tokens of the original if this host is a copy.
-  const reply = validity === null ? null : await askWithOwnCertificate(attempt);
-  const member = reply?.outcome === 'admitted' ? reply.member : null;
-  await refuseCopy(attempt, member);
+  const early = validity === null ? null : await askWithOwnCertificate(attempt);
+  if (early?.outcome === 'admitted') await refuseCopy(attempt, early.member);
+  const keyBefore = await files.read(files.paths.key);
   let answer = await ask(attempt);
   if (answer.outcome === 'keyRevoked') {
     await files.forgetSecrets();
     answer = await ask(attempt);
   }
   if (answer.outcome === 'granted') {
+    const { member } = answer;
+    // The question above needs a valid certificate. A host with a new key is no copy, even if a removed host still uses the name.
+    if (keyBefore === (await files.read(files.paths.key))) await refuseCopy(attempt, member);
     await install(attempt, answer);
     const certificateTtl =
       token.role === 'server' && !plan.exists ? formatDuration(answer.certificateTtlMs) : undefined;
@@ -173,10 +176,13 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
   const isComplete = plan.exists && !files.hasChanged && validity !== null && validity.untilMs > Date.now();
   const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
   // Configuration management repeats the command long after the token has expired.
-  if (isEnrolled && isComplete && reply !== null) {
+  if (isEnrolled && isComplete) {
     const note = `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
+    // The request has waited for a leader, so the servers may answer now.
+    const reply = early?.outcome === 'admitted' ? early : await askWithOwnCertificate(attempt);
     if (reply.outcome === 'lockedOut')
       throw new Exit(exitFailed, stripControlChars(`${reply.message} ${reply.advice}`));
+    await refuseCopy(attempt, reply.member);
     const needsRestart = plan.textWith({ join: undefined }) !== null;
     await storeServers(attempt, reply.servers);
     return { ...reply, needsRestart, note };

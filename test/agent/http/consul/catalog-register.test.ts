@@ -29,7 +29,7 @@ test('a repeated request with the same idempotency key has one effect and the sa
   expect(giant.status).toBe(400);
 });
 
-test('a check definition keeps unknown keys, and its durations are strings', async () => {
+test('a check definition ignores unknown keys, and its durations are strings', async () => {
   const api = await startApi();
   await api.request('/v1/catalog/register', {
     json: {
