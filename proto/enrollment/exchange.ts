@@ -61,6 +61,8 @@ export type Refusal =
   | { readonly outcome: 'refused'; readonly message: string; readonly isEnrolled: boolean }
   /** The token is valid, but this key is enrolled under the name `node`. Usually the host is a copy of that node. */
   | { readonly outcome: 'keyInUse'; readonly node: string }
+  /** The node of this key runs on another host, at this gossip address. So one host is a copy of the other. */
+  | { readonly outcome: 'runsElsewhere'; readonly address: string }
   /** The token is valid, but the key is that of a removed node. */
   | { readonly outcome: 'keyRevoked' };
 

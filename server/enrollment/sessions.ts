@@ -113,6 +113,16 @@ export class EnrollmentSessions {
       return { outcome: 'refused', message, isEnrolled: false };
     }
     const host = { ...request.host, publicKey: certificate.publicKey };
+    // A copy has the key and the name of its original. Its request would count as a repetition, and replace the original's tokens.
+    const member = runningMember(this.#ports, host.node);
+    const hasEnrolled = this.#ports.state()?.enrolledNodes.get(host.node)?.publicKey === host.publicKey;
+    if (
+      hasEnrolled &&
+      member &&
+      member.address !== request.address &&
+      member.nodeId !== request.runningNodeId
+    )
+      return { outcome: 'runsElsewhere', address: member.address };
     const who = `${host.node} (${stream.remote.host})`;
     try {
       const params = { host, joinSecretHash: hashSecret(request.secret), clusterId: request.clusterId };
@@ -134,7 +144,7 @@ export class EnrollmentSessions {
       certificateTtlMs: authority.certificateTtlMs,
       gossipKey: Buffer.from(keyring().keys[0]!).toString('base64'),
       servers: otherServers(this.#ports, host.node),
-      member: runningMember(this.#ports, host.node),
+      member,
     };
   }
 }

@@ -145,20 +145,12 @@ async function requireSameCluster(files: HostFiles, { caFingerprint }: JoinToken
 
 async function enroll(attempt: Attempt): Promise<Outcome> {
   const { token, cluster, plan, files } = attempt;
-  const validity = await certificateValidity(files, cluster.ca);
-  // Before the request, which would replace the tokens of the original if this host is a copy.
-  const early = validity === null ? null : await askWithOwnCertificate(attempt);
-  if (early?.outcome === 'admitted') await refuseCopy(attempt, early.member);
-  const keyBefore = await files.read(files.paths.key);
   let answer = await ask(attempt);
   if (answer.outcome === 'keyRevoked') {
     await files.forgetSecrets();
     answer = await ask(attempt);
   }
   if (answer.outcome === 'granted') {
-    const { member } = answer;
-    // The question above needs a valid certificate. A host with a new key is no copy, even if a removed host still uses the name.
-    if (keyBefore === (await files.read(files.paths.key))) await refuseCopy(attempt, member);
     await install(attempt, answer);
     const certificateTtl =
       token.role === 'server' && !plan.exists ? formatDuration(answer.certificateTtlMs) : undefined;
@@ -169,20 +161,19 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
       note: '',
       gossipKeys: [answer.gossipKey],
       servers: answer.servers,
-      member,
+      member: answer.member,
     };
   }
   const reason = reasonOf(answer, attempt);
+  const validity = await certificateValidity(files, cluster.ca);
   const isComplete = plan.exists && !files.hasChanged && validity !== null && validity.untilMs > Date.now();
   const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
   // Configuration management repeats the command long after the token has expired.
   if (isEnrolled && isComplete) {
     const note = `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
-    // The request has waited for a leader, so the servers may answer now.
-    const reply = early?.outcome === 'admitted' ? early : await askWithOwnCertificate(attempt);
+    const reply = await askWithOwnCertificate(attempt);
     if (reply.outcome === 'lockedOut')
       throw new Exit(exitFailed, stripControlChars(`${reply.message} ${reply.advice}`));
-    await refuseCopy(attempt, reply.member);
     const needsRestart = plan.textWith({ join: undefined }) !== null;
     await storeServers(attempt, reply.servers);
     return { ...reply, needsRestart, note };
@@ -191,26 +182,13 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
   throw new Exit(exitFailed, reason);
 }
 
-/** A copy has the key and the name of its original, so the servers take its request for a repetition. */
-async function refuseCopy(
-  { token: { role }, plan, files }: Attempt,
-  member: RunningMember | null,
-): Promise<void> {
-  const { nodeName, advertise, bind } = plan.config;
-  const ownAddress = formatAddress({ host: advertise.host, port: advertise.port || bind.port });
-  if (member === null || member.address === ownAddress) return;
-  // The agent of this host may still run with its old address.
-  if (member.nodeId === (await files.nodeId()) && (await lockOwner(files.dataDir)) !== null) return;
-  const advice = enrollCopy({ configDir: files.configDir, dataDir: files.dataDir, role });
-  const text = `this host has the key of ${nodeName}, whose agent runs at ${stripControlChars(member.address)}. If that was this host a moment ago, try again in a minute. If this host is a copy of it, ${advice}.`;
-  throw new Exit(exitFailed, text);
-}
-
 function reasonOf(refusal: Refusal, { token: { role }, plan, files }: Attempt): string {
   if (refusal.outcome === 'refused') return stripControlChars(refusal.message);
   if (refusal.outcome === 'keyRevoked') return 'the servers refuse the key of this host';
-  const owner = stripControlChars(refusal.node);
   const setup = { configDir: files.configDir, dataDir: files.dataDir, role };
+  if (refusal.outcome === 'runsElsewhere')
+    return `this host has the key of ${plan.config.nodeName}, whose agent runs at ${stripControlChars(refusal.address)}. If that was this host a moment ago, try again in a minute. If this host is a copy of it, ${enrollCopy(setup)}.`;
+  const owner = stripControlChars(refusal.node);
   return `this host has the key of ${owner}, so it cannot enroll as ${plan.config.nodeName}. ${otherNameAdvice(owner, setup)}`;
 }
 
@@ -226,13 +204,15 @@ async function ask({ token, cluster, plan, files, clusterId, waitMs }: Attempt) 
   const { key, secretHashes } = await files.secrets(token.role);
   const host = { node: plan.config.nodeName, role: token.role, secretHashes };
   const own = { key, cert: await selfSign(key) };
-  return requestEnrollment(cluster, own, { host, secret: token.secret, clusterId }, waitMs).catch(
-    (error: unknown) => {
-      if (!isExpected(error, 'NO_SERVERS')) throw error;
-      const text = `no server has confirmed the enrollment (${stripControlChars(error.message)}): run the same command again`;
-      throw new Exit(exitFailed, text);
-    },
-  );
+  const { advertise, bind } = plan.config;
+  const address = formatAddress({ host: advertise.host, port: advertise.port || bind.port });
+  const runningNodeId = (await lockOwner(files.dataDir)) === null ? undefined : await files.nodeId();
+  const request = { host, secret: token.secret, clusterId, address, runningNodeId };
+  return requestEnrollment(cluster, own, request, waitMs).catch((error: unknown) => {
+    if (!isExpected(error, 'NO_SERVERS')) throw error;
+    const text = `no server has confirmed the enrollment (${stripControlChars(error.message)}): run the same command again`;
+    throw new Exit(exitFailed, text);
+  });
 }
 
 async function install({ token: { role }, cluster, plan, files }: Attempt, grant: Grant): Promise<void> {

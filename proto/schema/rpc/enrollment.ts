@@ -72,6 +72,10 @@ export const enrollmentRequest = z.object({
   host: enrollingHost.omit({ publicKey: true }),
   secret: z.string().max(64),
   clusterId: z.string().max(64),
+  /** The gossip address that the host will advertise. */
+  address: z.string().max(64).optional(),
+  /** The node id of the agent that runs on the host, perhaps still with an older address. Missing if none runs. */
+  runningNodeId: z.string().max(64).optional(),
 });
 export type EnrollmentRequest = z.infer<typeof enrollmentRequest>;
 
