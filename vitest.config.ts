@@ -38,6 +38,7 @@ const longRounds = [
   'terminal/tmux',
   'transitions',
   'user-events',
+  'validate',
   'web-page',
   'wrong-input',
 ].map((name) => `test/e2e/${name}.test.ts`);
@@ -57,7 +58,10 @@ const longSuites = [
   'server/availability/model',
   'server/availability/removed',
   'server/notify/outage-replay',
+  'server/self-monitoring/delivery',
+  'server/self-monitoring/find-warnings',
   'server/self-monitoring/quorum-alarm',
+  'sim/gossip/dissemination',
   'sim/gossip/lifeguard',
   'sim/histories/seeds',
   'sim/servers/raft-seeds-2',
