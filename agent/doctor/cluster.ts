@@ -1,6 +1,7 @@
 /** What only a running agent can examine: its servers, its clock and the keys of all members. */
 import type { Admission } from '../../proto/enrollment/exchange.ts';
 import { messageOf } from '../../proto/errors.ts';
+import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
@@ -115,10 +116,10 @@ export async function examineKeys(
     ];
   }
   if (agent === null) return [passing('Gossip is encrypted.')];
+  if (agent.askToRejoin !== null) return [compareWithServer(agent.gossip, await agent.askToRejoin())];
   const { rings, silent, failures } = await agent.gossip.keys('list', '');
-  const normal = ([primary, ...others]: readonly string[] = []) => [primary, ...others.sort()].join();
-  const own = normal(rings[agent.gossip.self().name]);
-  const different = Object.keys(rings).filter((name) => normal(rings[name]) !== own);
+  const own = ringText(rings[agent.gossip.self().name]);
+  const different = Object.keys(rings).filter((name) => ringText(rings[name]) !== own);
   if (different.length > 0) {
     return [
       warning(
@@ -131,4 +132,20 @@ export async function examineKeys(
   if (unknown.length > 0)
     return [warning(`No list of keys arrived from ${joinNames(unknown)}.`, 'See `rollcall keyring list`.')];
   return [passing('All alive members have the same gossip keys.')];
+}
+
+/** An enrolled host may not list the keys of other hosts. */
+function compareWithServer(gossip: GossipMembership, reply: Admission | Lockout): Result {
+  if (reply.outcome === 'lockedOut') return passing('Gossip is encrypted.');
+  if (ringText(reply.gossipKeys) === ringText(gossip.ring().keys.map(keyToBase64)))
+    return passing(`This host has the same gossip keys as the server ${reply.server}.`);
+  return warning(
+    `The gossip keys of this host differ from those of the server ${reply.server}.`,
+    'On a server, see `rollcall keyring list`. `rollcall keyring rotate --to KEY` gives all members one key.',
+  );
+}
+
+/** The same text for keyrings that differ only in the order of the keys after the primary one. */
+function ringText([primary, ...others]: readonly string[] = []): string {
+  return [primary, ...others.sort()].join();
 }

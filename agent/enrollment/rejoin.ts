@@ -5,11 +5,11 @@
  */
 import type { Admission } from '../../proto/enrollment/exchange.ts';
 import { messageOf } from '../../proto/errors.ts';
+import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { scaleFactor } from '../../proto/sync-interval.ts';
-import { keyToBase64 } from '../gossip/keyring.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { KeyringCopy } from '../gossip-runtime/thread-messages.ts';
 import { type Lockout, needsRepair } from './ask-to-rejoin.ts';
@@ -95,7 +95,7 @@ export class Rejoin {
   async #takeKeys(admission: Admission, own: KeyringCopy): Promise<void> {
     if (!hasCurrentKeys(admission, own, this.#ports.isCutOff())) return;
     const { gossipKeys, keyringVersion, server } = admission;
-    await this.#ports.gossip.replaceKeyring(gossipKeys, keyringVersion);
+    await this.#ports.gossip.replaceKeyring(gossipKeys, keyringVersion, server);
     if (gossipKeys.join() !== own.keys.map(keyToBase64).join())
       this.#ports.logger.info(`got the current gossip key from the server ${server}`);
   }

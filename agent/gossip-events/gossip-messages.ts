@@ -3,6 +3,7 @@
  * agent that show a blocked main thread or a name conflict.
  */
 
+import { createHash } from 'node:crypto';
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
@@ -14,6 +15,8 @@ type EventDraft = Extract<JournalDraft, { kind: 'event' }>;
 /** Shorter stalls of the gossip thread are normal on a busy host. */
 const stallWarningMs = 1_000;
 const observedAddressesMax = 16;
+/** The sender of a gossip query chooses its name. */
+const sourceLengthMax = 200;
 /** Without encryption anybody can send false addresses, so this limits the log lines. */
 const observedAddressLogMs = 60_000;
 
@@ -85,6 +88,13 @@ export class GossipThreadMessages {
         });
         return;
       }
+      case 'keyring-changed': {
+        const [before, after] = [message.before.map(fingerprintOf), message.after.map(fingerprintOf)];
+        const text = `${describeKeyChange(before, after)}, at the request of ${message.source.slice(0, sourceLengthMax)}`;
+        logger.info(text);
+        this.#record('security.keyring_changed', text, { Before: before, After: after });
+        return;
+      }
       case 'observed-address':
         this.#onObservedAddress(message.address, message.by);
         return;
@@ -130,4 +140,19 @@ export class GossipThreadMessages {
   #record(event: EventDraft['event'], output: string, evidence: EventDraft['evidence']): void {
     this.#ports.record({ kind: 'event', observedAtMs: this.#ports.clock.wallMs(), event, output, evidence });
   }
+}
+
+/** Names a key without revealing it: the first 8 hexadecimal digits of its SHA-256. */
+function fingerprintOf(key: Uint8Array): string {
+  return createHash('sha256').update(key).digest('hex').slice(0, 8);
+}
+
+/** Both lists have fingerprints, the primary key first. */
+function describeKeyChange(before: readonly string[], after: readonly string[]): string {
+  const steps = [
+    ...after.filter((key) => !before.includes(key)).map((key) => `installed the gossip key ${key}`),
+    ...(after[0] === before[0] ? [] : [`made ${after[0]} the primary gossip key`]),
+    ...before.filter((key) => !after.includes(key)).map((key) => `removed the gossip key ${key}`),
+  ];
+  return steps.join(', ') || 'changed the order of the gossip keys';
 }

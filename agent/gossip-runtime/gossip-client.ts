@@ -7,6 +7,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
+import type { KeyReport, KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import type {
   JoinResult,
   Member,
@@ -16,8 +17,6 @@ import type {
   QueryResult,
   UserEvent,
 } from '../gossip/membership.ts';
-import type { KeyOperation } from '../gossip/serf/internal-queries.ts';
-import type { KeyReport } from '../gossip/serf/key-manager.ts';
 import type { GossipHostPorts } from './gossip-host.ts';
 import { startHeartbeat } from './main-thread-watchdog.ts';
 import {
@@ -27,6 +26,7 @@ import {
   type GossipCalls,
   type GossipSettings,
   type GossipThreadMessage,
+  type KeyringChange,
   type KeyringCopy,
   type ThreadChannel,
   type ToThread,
@@ -56,10 +56,12 @@ export interface GossipMembership extends Membership {
   probe(name: string): Promise<void>;
   /** The current keyring, the primary key first. */
   ring(): KeyringCopy;
-  /** Replaces the keyring of this agent only, and stores it. `keys` are base64, the primary key first. Rejects with BAD_REQUEST. */
-  replaceKeyring(keys: readonly string[], version: number): Promise<void>;
-  /** Runs a key operation on all members. `key` is base64; '' to list the keys. */
-  keys(operation: KeyOperation, key: string): Promise<KeyReport>;
+  /** Changes the keyring of this agent only, and stores it. Rejects with BAD_REQUEST. */
+  changeKeyring(change: KeyringChange): Promise<void>;
+  /** As `changeKeyring`, for all keys at once. `keys` are base64, the primary key first. */
+  replaceKeyring(keys: readonly string[], version: number, server: string): Promise<void>;
+  /** Runs a key operation on all members by a gossip query, which enrolled hosts refuse. `key` is base64; '' to list the keys. */
+  keys(operation: KeyringOperation, key: string): Promise<KeyReport>;
 }
 
 /** Workers can only load the compiled program, not TypeScript. */
@@ -264,12 +266,16 @@ class GossipClient implements GossipMembership {
     return this.#call('query', request);
   }
 
-  keys(operation: KeyOperation, key: string): Promise<KeyReport> {
+  keys(operation: KeyringOperation, key: string): Promise<KeyReport> {
     return this.#call('keys', { operation, key });
   }
 
-  async replaceKeyring(keys: readonly string[], version: number): Promise<void> {
-    await this.#call('replaceKeyring', { keys, version });
+  async changeKeyring(change: KeyringChange): Promise<void> {
+    await this.#call('changeKeyring', change);
+  }
+
+  async replaceKeyring(keys: readonly string[], version: number, server: string): Promise<void> {
+    await this.#call('replaceKeyring', { keys, version, server });
   }
 
   coordinates(): Promise<ReadonlyMap<string, Coordinate>> {

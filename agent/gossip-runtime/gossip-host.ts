@@ -3,6 +3,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { messageOf } from '../../proto/errors.ts';
+import { keyFromBase64, keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Clock, Disk, Endpoint, Random } from '../../proto/host.ts';
 import { hostClock } from '../../proto/host-clock.ts';
 import { hostRandom } from '../../proto/host-random.ts';
@@ -10,7 +11,7 @@ import { parseAddress } from '../../proto/text/address.ts';
 import { type GossipConfig, gossipProfiles } from '../gossip/config.ts';
 import { Gossip } from '../gossip/gossip.ts';
 import type { GossipEvent } from '../gossip/gossip-event.ts';
-import { type Keyring, keyFromBase64 } from '../gossip/keyring.ts';
+import type { Keyring } from '../gossip/keyring.ts';
 import type { JoinResult } from '../gossip/membership.ts';
 import type { ClockTimes, SnapshotContent } from '../gossip/serf/snapshot.ts';
 import { RealDisk } from '../host/disk.ts';
@@ -21,6 +22,7 @@ import { SerfSnapshotFile } from './serf-snapshot-file.ts';
 import {
   type FromThread,
   type GossipCalls,
+  type GossipKeys,
   type GossipSettings,
   type KeyringCopy,
   serializeError,
@@ -65,6 +67,7 @@ export class GossipHost {
   readonly #gossip: Gossip;
   readonly #openQueries = new Map<number, (payload: Uint8Array) => void>();
   #queries = 0;
+  #postedKeys: GossipKeys;
   #saving: Promise<void> = Promise.resolve();
   #stopped = false;
 
@@ -72,6 +75,7 @@ export class GossipHost {
     const { settings, config, keyring, transport, ports } = parts;
     const { name, tags, label, advertise } = settings;
     this.#parts = parts;
+    this.#postedKeys = [...keyring.keys];
     this.#gossip = new Gossip({
       name,
       tags,
@@ -109,7 +113,11 @@ export class GossipHost {
     settings: GossipSettings,
     ports: GossipHostPorts,
   ): Promise<GossipHost> {
-    const config = { ...gossipProfiles[settings.profile], ...settings.config };
+    const config = {
+      ...gossipProfiles[settings.profile],
+      ...settings.config,
+      acceptsKeyQueries: !settings.isEnrolled,
+    };
     const keyring = await loadKeyring(ports.disk, settings.keyringPath, settings.keys);
     let host: GossipHost | null = null;
     const opened = await openSnapshot(channel, ports, settings.snapshotPath, () => host!.#gossip.clocks());
@@ -165,9 +173,14 @@ export class GossipHost {
       const raw = operation === 'list' ? new Uint8Array(0) : keyFromBase64(key);
       return await new Promise((resolve) => this.#gossip.keys(operation, raw, resolve));
     },
-    replaceKeyring: async ({ keys, version }) => {
+    changeKeyring: async ({ operation, key, version, server }) => {
+      this.#parts.keyring.change(operation, keyFromBase64(key), version);
+      this.#onKeysChanged(`the server ${server}`);
+      return null;
+    },
+    replaceKeyring: async ({ keys, version, server }) => {
       this.#parts.keyring.replaceWith(ringOf(keys, version));
-      this.#onKeysChanged();
+      this.#onKeysChanged(`the server ${server}`);
       return null;
     },
     coordinates: async () => this.#gossip.coordinates(),
@@ -214,7 +227,7 @@ export class GossipHost {
         if (event.stallMs >= stallReportMs) channel.post({ message: event });
         break;
       case 'keys-changed':
-        this.#onKeysChanged();
+        this.#onKeysChanged(event.by === '' ? 'a gossip query' : `a gossip query in the name of ${event.by}`);
         break;
       default:
         channel.post({ message: event });
@@ -279,9 +292,13 @@ export class GossipHost {
     }
   }
 
-  #onKeysChanged(): void {
+  #onKeysChanged(source: string): void {
     const { ports, keyring, channel, settings } = this.#parts;
-    channel.post({ ring: copyOf(keyring) });
+    const [before, ring] = [this.#postedKeys, copyOf(keyring)];
+    this.#postedKeys = ring.keys;
+    channel.post({ ring });
+    if (before.map(keyToBase64).join() !== ring.keys.map(keyToBase64).join())
+      channel.post({ message: { kind: 'keyring-changed', before, after: ring.keys, source } });
     const path = settings.keyringPath;
     if (path === null) return;
     this.#saving = this.#saving

@@ -7,17 +7,14 @@
  * rotation back to the old key. The rotation waits for members that do not respond, and for failed members that would return
  * without the new key. Enrolled hosts get it from the servers when they return (`agent/enrollment/rejoin.ts`).
  */
-import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
+import { type ErrorCode, ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
+import { keyFromBase64, keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import { formatAddress } from '../../proto/text/address.ts';
+import type { KeyReport, KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
-import { keyFromBase64, keyToBase64 } from '../gossip/keyring.ts';
 import type { Member } from '../gossip/membership.ts';
-import type { KeyOperation } from '../gossip/serf/internal-queries.ts';
-import type { KeyReport } from '../gossip/serf/key-manager.ts';
 import type { StoredValue } from '../local/registrations.ts';
-import { serverAddressFromTags } from './member-tags.ts';
 
 /** A running or interrupted rotation. */
 export interface SavedRotation {
@@ -33,17 +30,16 @@ export interface SavedRotation {
 export interface KeyRotationPorts {
   readonly clock: Clock;
   readonly random: Random;
-  keys(operation: KeyOperation, key: string): Promise<KeyReport>;
-  members(): ReadonlyArray<Pick<Member, 'name' | 'state' | 'tags' | 'address'>>;
+  /** See `HttpContext.keys`. */
+  keys(operation: KeyringOperation, key: string, token?: string): Promise<KeyReport>;
+  members(): ReadonlyArray<Pick<Member, 'name' | 'state' | 'tags'>>;
   /** Whether the cluster was set up with `rollcall init`. */
   readonly isEnrolled: boolean;
-  /** RPC addresses of the servers that vote; none if no server answers. Never rejects. */
-  voters(): Promise<readonly string[]>;
   /** `null` when no rotation is running or interrupted. */
   readonly saved: StoredValue<SavedRotation | null>;
 }
 
-export type RotationStep = Exclude<KeyOperation, 'list'>;
+export type RotationStep = Exclude<KeyringOperation, 'list'>;
 
 export interface RotationStatus {
   /** `interrupted`: it can be resumed or aborted. */
@@ -58,6 +54,14 @@ export interface RotationStatus {
 }
 
 const retryMs = 2_000;
+const serverErrors: readonly ErrorCode[] = [
+  'NO_LEADER',
+  'NO_SERVERS',
+  'NOT_LEADER',
+  'QUORUM',
+  'TIMEOUT',
+  'CONNECTION_LOST',
+];
 
 export class KeyRotation {
   readonly #ports: KeyRotationPorts;
@@ -81,16 +85,17 @@ export class KeyRotation {
 
   /**
    * Starts a rotation to the key `to` in base64, or to a random key with null. Rejects with BAD_REQUEST when a rotation is running,
-   * `to` is invalid, or the members do not use the same primary key.
+   * `to` is invalid, or the members do not use the same primary key. `token` is that of the operator, here and in `resume` and
+   * `abort`; it is kept in memory until the rotation stops.
    */
-  async start(to: string | null): Promise<RotationStatus> {
+  async start(to: string | null, token?: string): Promise<RotationStatus> {
     const { state } = this.#status;
     if (state === 'running') throw badRequest('a key rotation is already running');
     if (state === 'interrupted' && to === null)
       throw badRequest('a key rotation was interrupted: resume or abort it first');
     // The same base64 form as in the keyrings.
     const target = to === null ? null : keyToBase64(keyFromBase64(to));
-    const report = await this.#ports.keys('list', '');
+    const report = await this.#ports.keys('list', '', token);
     const known = keysOf(report);
     const from = commonPrimary(report);
     if (target === null && known.length > 1) {
@@ -98,28 +103,28 @@ export class KeyRotation {
         `the keyrings have ${known.length} keys, so another rotation may be running: remove unused keys, or specify the new key`,
       );
     }
-    return this.#begin({ to: target ?? this.#newKey(from), from, known });
+    return this.#begin({ to: target ?? this.#newKey(from), from, known }, token);
   }
 
   /** Resumes an interrupted rotation. Rejects with BAD_REQUEST when there is none. */
-  resume(): RotationStatus {
+  resume(token?: string): RotationStatus {
     const saved = this.#ports.saved.read() ?? null;
     if (this.#running !== null) return this.#status;
     if (saved === null) throw badRequest('there is no key rotation to resume');
-    return this.#begin(saved);
+    return this.#begin(saved, token);
   }
 
   /** Rotates back to the old key. Rejects with BAD_REQUEST when no rotation is running or interrupted. */
-  async abort(): Promise<RotationStatus> {
+  async abort(token?: string): Promise<RotationStatus> {
     const saved = this.#ports.saved.read() ?? null;
     if (saved === null) throw badRequest('there is no key rotation to abort');
     await this.stop();
     const { to, from, known } = saved;
     // While the old key has not been removed, failed members have it as well.
-    const report = await this.#ports.keys('list', '');
+    const report = await this.#ports.keys('list', '', token);
     const heldByAll =
       missingResponses(report) === '' && Object.values(report.rings).every((ring) => ring.includes(from));
-    return this.#begin({ to: from, from: to, known: [...new Set([...known, to])], heldByAll });
+    return this.#begin({ to: from, from: to, known: [...new Set([...known, to])], heldByAll }, token);
   }
 
   /** Interrupts the rotation after the current key operation. */
@@ -133,21 +138,21 @@ export class KeyRotation {
     await this.#ended;
   }
 
-  #begin(rotation: SavedRotation): RotationStatus {
+  #begin(rotation: SavedRotation, token: string | undefined): RotationStatus {
     this.#ports.saved.write(rotation);
     const { to, from } = rotation;
     this.#status = { state: 'running', step: null, reason: '', to, from };
     const running = new AbortController();
     this.#running = running;
-    this.#ended = this.#run(rotation, running.signal);
+    this.#ended = this.#run(rotation, token, running.signal);
     return this.#status;
   }
 
-  async #run(rotation: SavedRotation, signal: AbortSignal): Promise<void> {
+  async #run(rotation: SavedRotation, token: string | undefined, signal: AbortSignal): Promise<void> {
     try {
       let lastStep = '';
       while (!signal.aborted) {
-        const step = await this.#advance(rotation);
+        const step = await this.#advance(rotation, token).catch((error) => this.#waitForServers(error));
         if (step === null) break;
         // The same step again means that it failed on a member, although all reported success.
         if (step === '' || step === lastStep) await sleep(this.#ports.clock, retryMs, signal);
@@ -163,14 +168,17 @@ export class KeyRotation {
     if (signal.aborted)
       this.#status = { ...this.#status, state: 'interrupted', reason: 'the agent was stopped' };
     else {
-      this.#status = { ...this.#status, state: 'done', reason: this.#closingAdvice() };
+      this.#status = { ...this.#status, state: 'done' };
       this.#ports.saved.write(null);
     }
   }
 
   /** Runs the next step and returns its name, '' while it waits, or null at the end. Throws when another command changes keys. */
-  async #advance({ heldByAll = false, known, to }: SavedRotation): Promise<string | null> {
-    const report = await this.#ports.keys('list', '');
+  async #advance(
+    { heldByAll = false, known, to }: SavedRotation,
+    token: string | undefined,
+  ): Promise<string | null> {
+    const report = await this.#ports.keys('list', '', token);
     const foreign = keysOf(report).find((key) => key !== to && !known.includes(key));
     if (foreign !== undefined) {
       throw badRequest(
@@ -179,54 +187,48 @@ export class KeyRotation {
     }
     const next = nextStep(Object.values(report.rings), to);
     const missing = missingResponses(report);
-    if (missing === '' && next === null) return null;
-    const waitingFor =
-      missing || (heldByAll || next!.operation === 'install' ? '' : await this.#reasonToWait(report));
+    if (missing === '' && next === null) {
+      this.#status = { ...this.#status, reason: this.#closingAdvice(report) };
+      return null;
+    }
+    const waitingFor = missing || (heldByAll || next!.operation === 'install' ? '' : this.#reasonToWait());
     this.#status = { ...this.#status, step: next?.operation ?? this.#status.step, reason: waitingFor };
     if (waitingFor !== '') return '';
-    const problem = missingResponses(await this.#ports.keys(next!.operation, next!.key));
+    const problem = missingResponses(await this.#ports.keys(next!.operation, next!.key, token));
     this.#status = { ...this.#status, reason: problem };
     return problem === '' ? `${next!.operation} ${next!.key}` : '';
   }
 
+  /** In an enrolled cluster the leader runs each step, so an election only delays the rotation. Throws other errors again. */
+  #waitForServers(error: unknown): '' {
+    if (!isExpected(error) || !serverErrors.includes(error.code)) throw error;
+    const reason = `waiting for a majority of the servers (${error.message}): start them, and see \`rollcall doctor\` if they are running`;
+    this.#status = { ...this.#status, reason };
+    return '';
+  }
+
   /** '' if the old key can be given up without locking out a failed member. */
-  async #reasonToWait({ rings }: KeyReport): Promise<string> {
-    const { members, isEnrolled, voters } = this.#ports;
-    if (isEnrolled) {
-      const all = await voters();
-      const takingPart = members().filter((member) => {
-        const server = Object.hasOwn(rings, member.name) ? serverAddressFromTags(member) : null;
-        return server !== null && all.includes(formatAddress(server.rpc));
-      });
-      // Otherwise the other servers could form a quorum with the old key, and hand that key out again.
-      if (2 * takingPart.length <= all.length)
-        return 'waiting for a majority of the servers: start them, and see `rollcall doctor` if they are running';
-    }
-    const failed = members()
-      .filter((member) => member.state === 'failed' && !this.#fetchesKey(member))
-      .map(({ name }) => name);
-    if (failed.length === 0) return '';
+  #reasonToWait(): string {
+    const { members, isEnrolled } = this.#ports;
+    const failed = members().flatMap(({ name, state }) => (state === 'failed' ? [name] : []));
+    if (isEnrolled || failed.length === 0) return '';
     return `waiting for failed members, which would return without the new key: ${joinNames(failed)} (use force-leave if they will not return)`;
   }
 
-  /** Agents of Consul and Serf cannot enroll. */
-  #fetchesKey({ tags }: Pick<Member, 'tags'>): boolean {
-    return this.#ports.isEnrolled && tags.rc_gossip !== undefined;
-  }
-
   /** What becomes of the members that have missed the rotation, and of new ones. */
-  #closingAdvice(): string {
+  #closingAdvice({ rings }: KeyReport): string {
     const { members, isEnrolled } = this.#ports;
-    const absent = members().filter(({ state }) => state === 'failed' || state === 'left');
-    const namesOf = (fetchesKey: boolean) =>
-      joinNames(absent.filter((member) => this.#fetchesKey(member) === fetchesKey).map(({ name }) => name));
-    const [fetching, lockedOut] = [namesOf(true), namesOf(false)];
+    const missed = members().filter(({ name }) => !Object.hasOwn(rings, name));
+    // Agents of Consul and Serf cannot enroll.
+    const fetching = missed.filter(({ tags }) => isEnrolled && tags.rc_gossip !== undefined);
+    const lockedOut = missed.filter((member) => !fetching.includes(member));
+    const namesOf = (some: typeof missed) => joinNames(some.map(({ name }) => name));
     const sentences = [
-      fetching &&
-        `Down or unreachable: ${fetching}. Each gets the key from the servers when it reaches one, unless it was removed.`,
-      lockedOut &&
-        `Down, and locked out: ${lockedOut}. Before you start one again, set the key as "encrypt" there and delete local/gossip.keyring in its data directory.`,
-      isEnrolled ? '' : 'Set it as "encrypt" in the configuration of new agents.',
+      fetching.length > 0 &&
+        `Down, unreachable or removed: ${namesOf(fetching)}. Each enrolled host gets the key from the servers when it reaches one.`,
+      lockedOut.length > 0 &&
+        `Locked out: ${namesOf(lockedOut)}. On each, set the key as "encrypt", delete the keyring file (local/gossip.keyring in the data directory of rollcall), and start the agent again.`,
+      !isEnrolled && 'Set it as "encrypt" in the configuration of new agents.',
     ];
     return sentences.filter(Boolean).join(' ');
   }

@@ -1,11 +1,12 @@
 /** The gossip keyring on disk, with mode 0600: base64 keys, the primary key first, their version and a checksum. Serf's plain JSON list is read too. */
 import { dirname } from 'node:path';
 import { ExpectedError } from '../../proto/errors.ts';
+import { keyFromBase64, keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Disk } from '../../proto/host.ts';
 import { writeJsonAtomically } from '../../proto/store/atomic-file.ts';
 import { verifiedContent, withChecksum } from '../../proto/store/json-checksum.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
-import { Keyring, keyFromBase64, keyToBase64 } from '../gossip/keyring.ts';
+import { Keyring } from '../gossip/keyring.ts';
 
 /**
  * The file replaces the configured keys if it exists, because the keys may have been rotated. Rejects with BAD_REQUEST for an

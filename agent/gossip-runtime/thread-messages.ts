@@ -3,6 +3,7 @@ import { type ErrorCode, ExpectedError, errorCodes } from '../../proto/errors.ts
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
+import type { KeyReport, KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import type { GossipConfig, GossipProfileName } from '../gossip/config.ts';
 import type { GossipEvent } from '../gossip/gossip-event.ts';
 import type {
@@ -13,8 +14,6 @@ import type {
   QueryResult,
   UserEvent,
 } from '../gossip/membership.ts';
-import type { KeyOperation } from '../gossip/serf/internal-queries.ts';
-import type { KeyReport } from '../gossip/serf/key-manager.ts';
 import { ListenError } from './transport.ts';
 
 export interface GossipSettings {
@@ -30,7 +29,7 @@ export interface GossipSettings {
   readonly config: Partial<GossipConfig>;
   /** Base64, the primary key first. Without keys gossip is not encrypted. */
   readonly keys: readonly string[];
-  /** An enrolled host gets its keys from the servers, so errors must not advise to set `encrypt`. */
+  /** An enrolled host gets its keys from the servers, so it refuses key queries, and errors must not advise to set `encrypt`. */
   readonly isEnrolled: boolean;
   /** memberlist's label, which separates clusters; '' for none. */
   readonly label: string;
@@ -40,6 +39,14 @@ export interface GossipSettings {
   readonly snapshotPath: string | null;
   /** File with the current keyring, mode 0600. If it exists, it replaces `keys`. Null for none. */
   readonly keyringPath: string | null;
+}
+
+/** A key operation that the server named `server` has sent. `key` is base64; see `Keyring` for `version`. */
+export interface KeyringChange {
+  readonly operation: Exclude<KeyringOperation, 'list'>;
+  readonly key: string;
+  readonly version: number;
+  readonly server: string;
 }
 
 /** Functions that the main thread calls in the gossip thread. */
@@ -52,8 +59,9 @@ export interface GossipCalls {
   ping: { params: { name: string; address: Endpoint }; result: PingResult };
   probe: { params: { name: string }; result: null };
   query: { params: QueryRequest; result: QueryResult };
-  keys: { params: { operation: KeyOperation; key: string }; result: KeyReport };
-  replaceKeyring: { params: { keys: readonly string[]; version: number }; result: null };
+  keys: { params: { operation: KeyringOperation; key: string }; result: KeyReport };
+  changeKeyring: { params: KeyringChange; result: null };
+  replaceKeyring: { params: { keys: readonly string[]; version: number; server: string }; result: null };
   coordinates: { params: Record<string, never>; result: ReadonlyMap<string, Coordinate> };
   stats: { params: Record<string, never>; result: Readonly<Record<string, number>> };
   stop: { params: Record<string, never>; result: null };
@@ -89,6 +97,13 @@ export type GossipThreadMessage =
     >
   /** The main thread was blocked, but not the gossip thread. */
   | { readonly kind: 'main-stall'; readonly stallMs: number }
+  /** The keys are now others, or in another order. `source` says who has asked for it, such as "the server s1". */
+  | {
+      readonly kind: 'keyring-changed';
+      readonly before: GossipKeys;
+      readonly after: GossipKeys;
+      readonly source: string;
+    }
   /** The snapshot or the keyring could not be written. */
   | { readonly kind: 'disk'; readonly message: string };
 

@@ -60,6 +60,8 @@ export interface GossipConfig {
   readonly userEventBytesMax: number;
   readonly queryBytesMax: number;
   readonly queryResponseBytesMax: number;
+  /** Whether every member may list and change the keys of this agent by a query, as in Serf. */
+  readonly acceptsKeyQueries: boolean;
   /** Number of Lamport times for which received events and queries are remembered, to detect duplicates. */
   readonly recentMessagesMax: number;
   /** Length of each Serf queue; broadcasts that were sent most often are dropped first. */
@@ -102,6 +104,7 @@ const lan: GossipConfig = {
   userEventBytesMax: 512,
   queryBytesMax: 1_024,
   queryResponseBytesMax: 1_024,
+  acceptsKeyQueries: true,
   recentMessagesMax: 512,
   queueMax: 4_096,
   rollcallTag: 'rc_gossip',

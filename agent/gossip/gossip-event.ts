@@ -20,7 +20,8 @@ export type GossipEvent =
   | { readonly kind: 'member'; readonly member: Member }
   | { readonly kind: 'user-event'; readonly event: UserEvent }
   | { readonly kind: 'query'; readonly query: SerfQuery; readonly respond: RespondToQuery }
-  | { readonly kind: 'keys-changed' }
+  /** `by` is the name that the sender of the query has stated; '' for old versions of Serf. */
+  | { readonly kind: 'keys-changed'; readonly by: string }
   /** Another live agent owns our name: this agent has to stop. */
   | { readonly kind: 'name-taken'; readonly other: ConflictingNode }
   /** Another agent uses our name; this agent keeps it. */

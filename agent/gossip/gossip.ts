@@ -7,12 +7,12 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
+import type { KeyReport, KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import { encodeMeta } from './members/local-node.ts';
 import type { MemberRecord } from './members/node-records.ts';
 import type { Member, QueryRequest } from './membership.ts';
 import type { GossipOptions } from './options.ts';
-import type { KeyOperation } from './serf/internal-queries.ts';
-import { type KeyReport, queryAllKeys } from './serf/key-manager.ts';
+import { queryAllKeys } from './serf/key-manager.ts';
 import type { QueryCallbacks } from './serf/query-sender.ts';
 import type { ClockTimes } from './serf/snapshot.ts';
 import { type StreamReader, streamDone } from './stream-transport.ts';
@@ -148,7 +148,7 @@ export class Gossip {
   }
 
   /** Runs a key operation on all members; `key` is empty for `list`. Throws what `query` throws. */
-  keys(operation: KeyOperation, key: Uint8Array, onDone: (report: KeyReport) => void): void {
+  keys(operation: KeyringOperation, key: Uint8Array, onDone: (report: KeyReport) => void): void {
     queryAllKeys(this.#parts, operation, key, onDone);
   }
 

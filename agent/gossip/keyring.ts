@@ -4,10 +4,8 @@
  */
 import { ExpectedError } from '../../proto/errors.ts';
 import { isKey } from '../../proto/gossip/encryption.ts';
+import { gossipKeysMax, type KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import { sameBytes } from './members/addresses.ts';
-
-/** Each key is tried on every packet that cannot be decrypted. */
-const keysMax = 16;
 
 export class Keyring {
   #keys: Uint8Array[] = [];
@@ -20,16 +18,20 @@ export class Keyring {
   }
 
   /**
-   * Tells which of two members has the newer keys, for example when one of them was off during a rotation. It is the Lamport time
-   * of the last key operation, which is the same on all members that took part. 0 before the first operation.
+   * Tells which of two members has the newer keys, for example when one of them was off during a rotation. It is the time of the
+   * last key operation, which is the same on all members that took part: the Lamport time of its query, or in an enrolled cluster the
+   * Raft index of the leader. 0 before the first operation.
    */
   get version(): number {
     return this.#version;
   }
 
-  /** Call this after each key operation, with the Lamport time of its query. */
-  noteOperation(ltime: number): void {
-    this.#version = Math.max(this.#version + 1, ltime);
+  /** Runs an operation that was started at `time` (see `version`). Throws BAD_REQUEST, and then changes nothing. */
+  change(operation: Exclude<KeyringOperation, 'list'>, key: Uint8Array, time: number): void {
+    if (operation === 'install') this.add(key);
+    else if (operation === 'use') this.use(key);
+    else this.remove(key);
+    this.#version = Math.max(this.#version + 1, time);
   }
 
   /** Takes over the keys and the version of another keyring. */
@@ -54,8 +56,8 @@ export class Keyring {
       throw new ExpectedError('BAD_REQUEST', `a gossip key must have 16, 24 or 32 bytes, not ${key.length}`);
     }
     if (this.#indexOf(key) >= 0) return;
-    if (this.#keys.length === keysMax) {
-      throw new ExpectedError('BAD_REQUEST', `the keyring is full (${keysMax} keys); remove one first`);
+    if (this.#keys.length === gossipKeysMax) {
+      throw new ExpectedError('BAD_REQUEST', `the keyring is full (${gossipKeysMax} keys); remove one first`);
     }
     this.#keys.push(key.slice());
   }
@@ -81,20 +83,4 @@ export class Keyring {
   #indexOf(key: Uint8Array): number {
     return this.#keys.findIndex((known) => sameBytes(known, key));
   }
-}
-
-/** Throws BAD_REQUEST. */
-export function keyFromBase64(text: string): Uint8Array {
-  const key = new Uint8Array(Buffer.from(text, 'base64'));
-  if (!isKey(key)) {
-    throw new ExpectedError(
-      'BAD_REQUEST',
-      `a gossip key is base64 of 16, 24 or 32 bytes; this one has ${key.length}`,
-    );
-  }
-  return key;
-}
-
-export function keyToBase64(key: Uint8Array): string {
-  return Buffer.from(key).toString('base64');
 }

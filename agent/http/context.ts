@@ -2,6 +2,7 @@
 
 import type { Clock, Random } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import type { KeyReport, KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
@@ -9,8 +10,6 @@ import type { HttpsCertificates } from '../config/https-certificates.ts';
 import type { ConfigDifference } from '../config/reload/config-diff.ts';
 import type { Diagnosis } from '../doctor/finding.ts';
 import type { Membership } from '../gossip/membership.ts';
-import type { KeyOperation } from '../gossip/serf/internal-queries.ts';
-import type { KeyReport } from '../gossip/serf/key-manager.ts';
 import type { CheckEventSender } from '../gossip-events/check-event-sender.ts';
 import type { ObservedAddress } from '../gossip-events/gossip-messages.ts';
 import type { LocalEvents } from '../gossip-events/local-events.ts';
@@ -52,8 +51,8 @@ export interface HttpContext {
   readonly localEvents: Pick<LocalEvents, 'list' | 'follow' | 'counts'>;
   /** Check events that this agent has sent by gossip. */
   checkEventCounts: CheckEventSender['counts'];
-  /** One operation on the keyrings of all members. `key` is base64, or `''` to list the keys. */
-  keys(operation: KeyOperation, key: string): Promise<KeyReport>;
+  /** One operation on the keyrings of all members. `key` is base64, or `''` to list the keys. In an enrolled cluster the leader runs it, with the rights of `token`. */
+  keys(operation: KeyringOperation, key: string, token?: string): Promise<KeyReport>;
   readonly keyRotation: Pick<KeyRotation, 'status' | 'start' | 'resume' | 'abort'>;
   /** Null on a server, which has no pool. */
   poolStatus(): PoolStatus | null;

@@ -1,7 +1,9 @@
 /** RPC methods that a server calls on this agent, over the connection that the agent opened. */
-import { ExpectedError } from '../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Handlers } from '../../proto/rpc/client.ts';
 import type { RpcCalls, RpcPeer } from '../../proto/rpc.ts';
+import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/remote-work.ts';
 import type { NodeIdCheck } from './node-id-check.ts';
@@ -15,13 +17,15 @@ interface CallbackPorts {
   readonly uptime: Pick<Uptime, 'report'>;
   /** A server has not reached this agent on its gossip port. */
   onPing(): void;
+  /** Null until gossip has started. */
+  gossip(): Pick<GossipMembership, 'ring' | 'changeKeyring'> | null;
 }
 
 export function makeAgentRpcHandlers(
   node: string,
   local: Pick<LocalServices, 'checks' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
   nodeId: Pick<NodeIdCheck, 'answer'>,
-  { token, uptime, onPing }: CallbackPorts,
+  { token, uptime, onPing, gossip }: CallbackPorts,
 ): Handlers {
   return {
     calls: {
@@ -51,6 +55,10 @@ export function makeAgentRpcHandlers(
         await setMaintenance(local, params);
         return {};
       },
+      'agent.keyring': async (params, peer) => {
+        checkRequest(node, params.node, peer);
+        return runKeyOperation(gossip(), params, peer.node);
+      },
       'node.claim': async ({ claim, isVerified }) => nodeId.answer(claim, isVerified),
       // The other side gets this token with every call anyway.
       'agent.token': async () => ({ secret: token() ?? '' }),
@@ -61,6 +69,21 @@ export function makeAgentRpcHandlers(
 function checkRequest(node: string, wanted: string, peer: RpcPeer): void {
   if (peer.kind !== 'server') throw new ExpectedError('BAD_REQUEST', 'only a server may call this method');
   if (wanted !== node) throw new ExpectedError('NOT_FOUND', `this is ${node}, not ${wanted}`);
+}
+
+async function runKeyOperation(
+  gossip: ReturnType<CallbackPorts['gossip']>,
+  { operation, key, version }: RpcCalls['agent.keyring']['params'],
+  server: string,
+): Promise<RpcCalls['agent.keyring']['answer']> {
+  if (gossip === null) throw new ExpectedError('BUSY', 'this agent is still starting');
+  try {
+    if (operation !== 'list') await gossip.changeKeyring({ operation, key, version, server });
+    return { keys: gossip.ring().keys.map(keyToBase64), error: '' };
+  } catch (error) {
+    if (!isExpected(error, 'BAD_REQUEST')) throw error;
+    return { keys: [], error: error.message };
+  }
 }
 
 function checkOutputs(

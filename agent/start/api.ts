@@ -4,6 +4,7 @@ import { sharePending } from '../../proto/share-pending.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { programVersion } from '../../proto/version.ts';
 import { readable } from '../acl/readable.ts';
+import { withToken } from '../acl/with-token.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
 import { KeyRotation, type SavedRotation } from '../gossip-runtime/key-rotation.ts';
@@ -41,18 +42,17 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
   const { local, acl, agentTokens, gossip, gossipEvents, messages, server, rpc, pool, sync } = parts;
   const { nodeName, datacenter } = config;
   const { clock, random } = host;
+  const keys: HttpContext['keys'] = (operation, key, token) =>
+    config.enrollment === null
+      ? gossip.keys(operation, key)
+      : withToken(rpc, token).call('keyring.run', { operation, key }, { timeoutMs: 30_000 });
   const keyRotation = new KeyRotation({
     clock,
     random,
     saved: local.store.value<SavedRotation | null>('key-rotation', { mode: 0o600 }),
-    keys: (operation, key) => gossip.keys(operation, key),
+    keys,
     members: () => gossip.members(),
     isEnrolled: config.enrollment !== null,
-    voters: () =>
-      rpc.call('status', {}, { timeoutMs: 3_000 }).then(
-        ({ peers }) => peers,
-        () => [],
-      ),
   });
   running.onStop(() => keyRotation.halt());
   const diagnose = sharePending(() => {
@@ -92,7 +92,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     userEvents: gossipEvents.userEvents,
     localEvents: gossipEvents.localEvents,
     checkEventCounts: () => gossipEvents.checkEvents.counts(),
-    keys: (operation, key) => gossip.keys(operation, key),
+    keys,
     poolStatus: () => pool?.status() ?? null,
     syncStatus: () => sync.status(),
     saved: async () => {

@@ -95,6 +95,7 @@ export async function startCluster(
     uptime,
     // Members may have it as failed. If it crashes later, this shows that they were wrong until then.
     onPing: () => local.saveTime(),
+    gossip: () => rpcKeys.gossip,
   });
   const retryJoin = new RetryJoin({ clock, logger, config });
   let askingServers: readonly string[] = [];
@@ -205,6 +206,10 @@ class RpcKeys {
 
   constructor(saved: KeyringCopy) {
     this.#saved = saved;
+  }
+
+  get gossip(): GossipMembership | null {
+    return this.#gossip;
   }
 
   follow(gossip: GossipMembership): void {

@@ -7,6 +7,7 @@
  */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { assert } from '../assert.ts';
+import { ExpectedError } from '../errors.ts';
 import { DecodeError } from './decode-error.ts';
 
 export const nonceBytes = 12;
@@ -104,4 +105,20 @@ function cipherOf(key: Uint8Array): (typeof ciphers)[keyof typeof ciphers] {
   const cipher = ciphers[key.length as keyof typeof ciphers];
   assert(cipher !== undefined, `a key of ${key.length} bytes`);
   return cipher;
+}
+
+/** Throws BAD_REQUEST. */
+export function keyFromBase64(text: string): Uint8Array {
+  const key = new Uint8Array(Buffer.from(text, 'base64'));
+  if (!isKey(key)) {
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      `a gossip key is base64 of 16, 24 or 32 bytes; this one has ${key.length}`,
+    );
+  }
+  return key;
+}
+
+export function keyToBase64(key: Uint8Array): string {
+  return Buffer.from(key).toString('base64');
 }

@@ -38,6 +38,7 @@ export const eventKinds = [
   'server.warning_ended',
   'security.rejected',
   'security.name_conflict',
+  'security.keyring_changed',
   'agent.stalled',
   'agent.clock_jumped',
 ] as const;

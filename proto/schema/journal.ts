@@ -49,7 +49,13 @@ export const journalRecord = z.discriminatedUnion('kind', [
     /** An event that changes no row (`security.*`, `agent.*`). */
     kind: z.literal('event'),
     ...observed,
-    event: z.enum(['security.rejected', 'security.name_conflict', 'agent.stalled', 'agent.clock_jumped']),
+    event: z.enum([
+      'security.rejected',
+      'security.name_conflict',
+      'security.keyring_changed',
+      'agent.stalled',
+      'agent.clock_jumped',
+    ]),
     output: z.string(),
     evidence,
   }),

@@ -5,7 +5,7 @@ import type { HealthEvent } from '../../proto/schema/event.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { GossipMember } from '../gossip-view.ts';
-import { bestEvidence, currentExits, type Facts, type RowFacts } from './facts.ts';
+import { bestEvidence, currentExits, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
 import { saysGone, saysUp, timeOf } from './observation.ts';
 
 /** Evidence was received over the network as plain data. */
@@ -54,14 +54,28 @@ export function exitCommand(facts: RowFacts): CommandBody {
 }
 
 /** One observer is enough, because a member that misses a leave sees a failure. */
-export function hasLeft(
-  { row, observations, verification }: RowFacts,
-  exits: readonly Observation[],
-): boolean {
+export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean {
+  const { row, observations, verification } = facts;
   if (exits.some(({ observer, state }) => observer === row.name && state === 'failed')) return false;
   if (verification?.outcome === 'left') return true;
   const usable = exits.length > 0 || observations.some(saysUp) ? exits : observations.filter(saysGone);
-  return usable.some(({ state }) => state === 'left');
+  return usable.some((exit) => exit.state === 'left' && isLeaveBelieved(facts, exit));
+}
+
+/** A new leader needs this long until the reports of agents reach it. */
+const newLeaderMs = 2_000;
+/** A new leader has decided within this time about all nodes that went away before its election. */
+const catchUpMs = 120_000;
+
+/**
+ * A false leave would turn the failure of a host into a shutdown, for which nobody is paged. So the agent must have reported its leave
+ * to the leader. Only for a leave before the election is the word of other members enough, because the agent had nobody to tell.
+ */
+function isLeaveBelieved(facts: RowFacts, { observer, evidence, fromAgoMs }: Observation): boolean {
+  const { row, leadingMs } = facts;
+  // An observation with evidence comes from a gossip tag, which any member can set.
+  if (!needsOwnAgent(facts) || (observer === row.name && evidence === null)) return true;
+  return leadingMs < catchUpMs && fromAgoMs > leadingMs - newLeaderMs;
 }
 
 function serversEvidence({ row, verification }: RowFacts): Json {

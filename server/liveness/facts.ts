@@ -12,6 +12,7 @@ export interface WatchFacts {
   /** The last one. */
   readonly verification: Verification | null;
   readonly verifiedAgoMs: number;
+  readonly isVerifying: boolean;
   /** Something was observed after the last verification began. */
   readonly hasNews: boolean;
   readonly reachedAgoMs: number;
@@ -20,7 +21,7 @@ export interface WatchFacts {
   readonly silentCount: number;
   /** Since the last change in the leader's member list, or since the doubt began. */
   readonly changedAgoMs: number;
-  /** The node id with which an agent that has the rights to this name has just called; '' if none has. */
+  /** The node id with which an agent that has the rights to this name has just called or answered a call; '' if none has. */
   readonly callerId: string;
 }
 
@@ -38,6 +39,8 @@ export interface Facts extends WatchFacts {
   readonly isExpired: boolean;
   /** It was removed from a cluster with enrollment, and no agent with a token for its name has called since. */
   readonly isRevoked: boolean;
+  /** The node was shut down or reaped, and is not retired. */
+  readonly isExpectedBack: boolean;
   /** This leader has written the evidence of an agent for the current failure. */
   readonly hasEvidence: boolean;
   readonly hasAccessControl: boolean;
@@ -47,6 +50,17 @@ export interface Facts extends WatchFacts {
 
 /** Of a node that has, or had, an agent. All observations have the node id of the row. */
 export type RowFacts = Facts & { readonly row: NodeRow };
+
+/**
+ * Whether only the agent itself can tell the servers that its node has left or returned. With access control, that holds for every
+ * agent that has used its token, because any member can gossip in the name of another. Agents of Consul and Serf have only gossip.
+ */
+export function needsOwnAgent({
+  row,
+  hasAccessControl,
+}: Pick<RowFacts, 'row' | 'hasAccessControl'>): boolean {
+  return hasAccessControl && row.journalId !== '';
+}
 
 /** An agent that has announced its exit may answer for this long. */
 const exitMs = 10_000;

@@ -14,7 +14,7 @@ import { withKeys } from '../../proto/with-keys.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { GossipChange } from '../gossip-view.ts';
 import type { LivenessContext } from './context.ts';
-import type { Facts } from './facts.ts';
+import { type Facts, needsOwnAgent } from './facts.ts';
 import { NodeWatch } from './node-watch.ts';
 import { observationOf } from './observation.ts';
 import { PastAbsences } from './past-absences.ts';
@@ -141,7 +141,7 @@ export class Liveness {
 
   #facts(node: string, watch: NodeWatch): Facts {
     const { clock, gossip, state, name, hasAccessControl, datacenter } = this.#context;
-    const { catalog, revokedNames } = state();
+    const { catalog, revokedNames, absentNodes } = state();
     const wallMs = clock.wallMs();
     const row = catalog.node(node);
     const member = gossip.member(node);
@@ -158,6 +158,7 @@ export class Liveness {
       leadingMs: clock.nowMs() - this.#sinceMs,
       isExpired: row !== undefined && this.#isExpired(row),
       isRevoked: revokedNames.has(node),
+      isExpectedBack: absentNodes.has(node),
       hasEvidence: this.#withEvidence.has(node),
       hasAccessControl,
       datacenter,
@@ -194,6 +195,7 @@ export class Liveness {
       if (result === 'answered') this.#reachability.noteSuccess(server, node);
       else this.#reachability.noteFailure(server, node, this.#isRunning(node));
     });
+    if (verification.outcome === 'reached' && state !== 'alive') await this.#callAgent(row, watch);
     this.#verifications -= 1;
     watch.isVerifying = false;
     const current = this.#context.state().catalog.node(node);
@@ -201,6 +203,18 @@ export class Liveness {
     this.#startQueued();
     this.#consider(node);
     if (!watch.isWriting && !watch.isVerifying) settle(watch);
+  }
+
+  /** Any member can answer a ping in the name of an absent node. Only its agent can answer on a connection that has shown its token. */
+  async #callAgent(row: NodeRow, watch: NodeWatch): Promise<void> {
+    const { hasAccessControl, name, uptime } = this.#context;
+    if (!needsOwnAgent({ row, hasAccessControl }) || watch.facts(name).callerId === row.id) return;
+    try {
+      await uptime(row.name);
+      watch.noteCall(row.id);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+    }
   }
 
   #startQueued(): void {

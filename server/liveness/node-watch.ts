@@ -95,6 +95,7 @@ export class NodeWatch {
       observations: [...ofServers, ...reported],
       verification: this.#verification,
       verifiedAgoMs,
+      isVerifying: this.isVerifying,
       hasNews: this.#hasNews,
       reachedAgoMs: nowMs - this.#reachedMs,
       silentMs: this.#silentCount === 0 ? 0 : this.#verifiedMs - this.#silentSinceMs,

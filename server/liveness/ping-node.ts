@@ -16,6 +16,8 @@ interface Target {
   readonly nodeId: string;
   /** According to the catalog; port 0 if it is unknown. */
   readonly address: Endpoint;
+  /** Whether an answer from another address, which gossip has announced, counts too. */
+  readonly mayHaveMoved: boolean;
 }
 
 /** Most pings are answered by then, and need no call. */
@@ -35,7 +37,10 @@ export async function pingNode(context: PingContext, target: Target): Promise<Pi
   return (await (isConnected ?? answersCall(context))) ? 'connected' : result;
 }
 
-async function pingAddresses(gossip: GossipView, { node, nodeId, address }: Target): Promise<PingResult> {
+async function pingAddresses(
+  gossip: GossipView,
+  { node, nodeId, address, mayHaveMoved }: Target,
+): Promise<PingResult> {
   const member = gossip.member(node);
   if (member === undefined) return gossip.ping(node, address);
   const announced = { host: member.host, port: member.port };
@@ -45,7 +50,7 @@ async function pingAddresses(gossip: GossipView, { node, nodeId, address }: Targ
     return isReplaced ? 'timeout' : gossip.ping(node, announced);
   }
   const inCatalog = gossip.ping(node, { host: address.host, port: address.port || member.port });
-  if (member.id !== nodeId) return inCatalog;
+  if (member.id !== nodeId || !mayHaveMoved) return inCatalog;
   // The host may have moved. Any member can announce that, so only an ack counts from there.
   const moved = gossip.ping(node, announced).then((result) => (result === 'answered' ? result : inCatalog));
   return Promise.race([moved, inCatalog.then((result) => (result === 'answered' ? result : moved))]);

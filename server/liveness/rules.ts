@@ -14,7 +14,7 @@ import {
   leaveCommand,
   returnCommand,
 } from './commands.ts';
-import { bestEvidence, currentExits, type Facts, type RowFacts } from './facts.ts';
+import { bestEvidence, currentExits, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
 import { saysGone, saysUp } from './observation.ts';
 
 export type Decision =
@@ -100,8 +100,8 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
     writeExit,
   ],
   [
-    'the leader does not know it',
-    ({ row, member, silentMs }) => member?.id !== row.id && silentMs >= unknownMs,
+    'gossip does not know it, or keeps calling it alive although no server reaches it',
+    (facts) => (facts.member?.id !== facts.row.id || needsOwnAgent(facts)) && facts.silentMs >= unknownMs,
     writeExit,
   ],
   [
@@ -115,7 +115,7 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
 const absentRules: ReadonlyArray<Rule<RowFacts>> = [
   [
     'it answers again',
-    (facts) => mayHaveReturned(facts) && outcomeOf(facts) === 'reached',
+    (facts) => mayHaveReturned(facts) && outcomeOf(facts) === 'reached' && isAgentItself(facts),
     (facts) => write(returnCommand(facts)),
   ],
   [
@@ -125,7 +125,7 @@ const absentRules: ReadonlyArray<Rule<RowFacts>> = [
   ],
   [
     'a failed node cannot leave by itself, so an operator removed it',
-    (facts) => facts.row.state === 'failed' && facts.member?.state === 'left' && isMemberNewer(facts),
+    isRemovedInGossip,
     ({ row }) => write(leaveCommand(row, 'operator')),
   ],
   [
@@ -169,13 +169,14 @@ function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decisi
   return decision(facts);
 }
 
-function mayJoin({ row, idOwner, hasAccessControl, callerId }: Facts, member: GossipMember): boolean {
+function mayJoin(facts: Facts, member: GossipMember): boolean {
+  const { row, idOwner, isExpectedBack, hasAccessControl, callerId } = facts;
   if (!isUp(member) || member.id === '' || (row?.id === member.id && !row.external)) return false;
   // The target would no longer be checked, and nobody would notice.
   if (row?.appliedAs !== undefined) return false;
   // The previous node has to fail first.
   if (isAliveAgent(row) && member.copyOf !== row?.id) return false;
-  const takesOver = row !== undefined || idOwner !== undefined;
+  const takesOver = row !== undefined || idOwner !== undefined || isExpectedBack;
   return !takesOver || !hasAccessControl || callerId === member.id;
 }
 
@@ -186,9 +187,16 @@ function isAliveAgent(row: Facts['row']): boolean {
 function isInDoubt(facts: RowFacts): boolean {
   const { row, member, observations, verification } = facts;
   if (member?.id !== row.id || member.state === 'suspect' || !isUp(member)) return true;
+  if (needsOwnAgent(facts) && awaitsOwnAnswer(facts, member)) return true;
   return (
     currentExits(facts).length > 0 || (observations.some(saysGone) && verification?.outcome !== 'reached')
   );
+}
+
+/** Any member can refute a suspicion or announce another address in the name of a node. So only an answer of the node ends a doubt. */
+function awaitsOwnAnswer({ row, verification, isVerifying }: RowFacts, member: GossipMember): boolean {
+  if (verification === null) return isVerifying || member.host !== row.address;
+  return verification.outcome !== 'reached';
 }
 
 function outcomeOf({ verification, verifiedAgoMs }: Facts) {
@@ -221,6 +229,16 @@ function mayHaveReturned({ row, member, observations, callerId }: RowFacts): boo
   // A stopping server can become leader once more after its node has left.
   if (member?.state === 'leaving') return false;
   return callerId === row.id || observations.some(saysUp);
+}
+
+function isAgentItself(facts: RowFacts): boolean {
+  return !needsOwnAgent(facts) || facts.callerId === facts.row.id;
+}
+
+/** With access control, the operator must call `node.retire` with a token, because any member can send this message. */
+function isRemovedInGossip(facts: RowFacts): boolean {
+  const { row, member, hasAccessControl } = facts;
+  return !hasAccessControl && row.state === 'failed' && member?.state === 'left' && isMemberNewer(facts);
 }
 
 function isBackButSlow(facts: RowFacts): boolean {

@@ -2,8 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { startGossip } from '../../agent/gossip-runtime/gossip-client.ts';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
+import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import { describeWithPeers } from '../peers.ts';
 import { program } from './agents.ts';
 import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
@@ -61,7 +63,9 @@ test('hosts that were shut down, killed or not started yet during two rotations 
   await Promise.all([stopped.agent!.stop(), killed.agent!.kill()]);
   await expectState(s1, 'web-2', 'failed');
   await rotate();
-  expect(await rotate()).toContain('Down or unreachable: web-1, web-2. Each gets the key from the servers');
+  expect(await rotate()).toContain(
+    'Down, unreachable or removed: web-1, web-2. Each enrolled host gets the key',
+  );
   expect(await stopped.run('doctor')).toMatch(/^1 critical +agent.*passing +servers.*passing +reachability/s);
   for (const host of [stopped, killed, unstarted]) host.start();
   for (const host of [stopped, killed, unstarted]) {
@@ -106,6 +110,39 @@ test('a server without a leader gives the key to an enrolled host, but not to a 
   expect(await stolen.run('doctor')).toMatch(advice);
   expect(existsSync(`${stolen.home}/data/local/gossip.keyring`)).toBe(false);
   expect(stolen.log()).not.toContain('got the current gossip key');
+});
+
+test('a host that was removed while it runs can neither change the gossip key nor learn the next one', async () => {
+  const [web, stolen] = [await addHost('web-1'), await addHost('web-2')];
+  await s1.run('force-leave', '--revoke', 'web-2');
+  const oldKey = stolen.read('data/enrollment/gossip.key');
+  const ownKey = Buffer.alloc(32, 7).toString('base64');
+  const intruder = await startGossip({
+    name: 'intruder',
+    bind: { host: '127.0.0.1', port: 0 },
+    keys: [oldKey],
+  });
+  try {
+    expect(await intruder.join([`127.0.0.1:${s1.ports.serf}`])).toEqual({ joined: 1, failures: [] });
+    await expect.poll(() => web.run('members')).toContain('intruder');
+    for (const operation of ['install', 'use', 'list'] as const) {
+      const { failures } = await intruder.keys(operation, ownKey);
+      expect(Object.keys(failures)).toEqual(expect.arrayContaining(['s1', 'web-1']));
+    }
+    expect(await rotate()).toMatch(/removed: .*web-2/);
+    expect(intruder.ring().keys.map(keyToBase64)).toEqual([ownKey, oldKey]);
+  } finally {
+    await intruder.stop();
+  }
+  await expect.poll(() => keysOf(web)).toEqual([expect.not.stringContaining(oldKey)]);
+  expect(await web.run('doctor')).toContain('the same gossip keys as the server s1');
+  expect(await web.run('keyring', 'list')).toContain('Permission denied');
+  expect(existsSync(`${stolen.home}/data/local/gossip.keyring`)).toBe(false);
+  await expect
+    .poll(() => s1.run('events', '--kind', 'security.keyring_changed', '--node', 'web-1'))
+    .toMatch(
+      /installed the gossip key (\w{8}), at the request of the server s1.*made \1 the primary.*removed the/s,
+    );
 });
 
 test('after its server was replaced, a host finds a server that it has seen, or is repaired by `enroll` without a restart', async () => {

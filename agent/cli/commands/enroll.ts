@@ -10,6 +10,7 @@ import {
   type Role,
 } from '../../../proto/enrollment/join-token.ts';
 import { isExpected, messageOf } from '../../../proto/errors.ts';
+import { keyFromBase64 } from '../../../proto/gossip/encryption.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
@@ -19,7 +20,6 @@ import { enrollCopy, moveToNewCluster, otherNameAdvice } from '../../enrollment/
 import { askToRejoin } from '../../enrollment/ask-to-rejoin.ts';
 import { isDue, validityOf } from '../../enrollment/renewal.ts';
 import { formatServerList } from '../../enrollment/server-list.ts';
-import { keyFromBase64 } from '../../gossip/keyring.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
 import { durationMs } from '../common-options.ts';
 import { type Cluster, findCluster, requestEnrollment } from '../enrollment/ask-servers.ts';

@@ -1,6 +1,7 @@
 /** Starts the server inside an agent: first its RPC port, then, after gossip has started, Raft. */
 
 import { isExpected, messageOf } from '../../../proto/errors.ts';
+import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { requireFreeSpace } from '../../../proto/store/free-space.ts';
@@ -9,7 +10,6 @@ import { EnrollmentSessions } from '../../../server/enrollment/sessions.ts';
 import type { NotifyPorts } from '../../../server/notify/notify-task.ts';
 import { RpcTransport } from '../../../server/rpc/transport.ts';
 import { Server } from '../../../server/server.ts';
-import { keyToBase64 } from '../../gossip/keyring.ts';
 import type { EmbeddedServer, ListeningServer, ServerContext } from '../../server-client/embedded-server.ts';
 import { listenError } from '../../startup-errors.ts';
 import { loadAuthority } from '../enrollment/authority.ts';

@@ -1,19 +1,17 @@
 /** Responds to the queries that Serf uses internally: name conflicts and key operations. */
 import { isExpected } from '../../../proto/errors.ts';
+import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
 import { decodeText } from '../../../proto/gossip/lossless-text.ts';
 import type { ConflictMember, SerfKeyResponse, SerfQuery } from '../../../proto/gossip/messages.ts';
 import { decodeSerf, encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
+import { type KeyringOperation, keyringOperations } from '../../../proto/schema/rpc/keyring.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { RespondToQuery } from '../gossip-event.ts';
-import { keyToBase64 } from '../keyring.ts';
 import { statusCode } from './member-list.ts';
 
 export const internalPrefix = '_serf_';
 
-export const keyOperations = ['install', 'use', 'remove', 'list'] as const;
-export type KeyOperation = (typeof keyOperations)[number];
-
-export function keyQueryName(operation: KeyOperation): string {
+export function keyQueryName(operation: KeyringOperation): string {
   return `${internalPrefix}${operation === 'list' ? 'list-keys' : `${operation}-key`}`;
 }
 
@@ -28,7 +26,7 @@ export class InternalQueries {
 
   respond(query: SerfQuery, respond: RespondToQuery): void {
     if (query.name === conflictQueryName) this.#respondConflict(query, respond);
-    const operation = keyOperations.find((candidate) => query.name === keyQueryName(candidate));
+    const operation = keyringOperations.find((candidate) => query.name === keyQueryName(candidate));
     if (operation !== undefined) this.#respondKeys(operation, query, respond);
   }
 
@@ -60,10 +58,10 @@ export class InternalQueries {
     };
   }
 
-  #respondKeys(operation: KeyOperation, query: SerfQuery, respond: RespondToQuery): void {
+  #respondKeys(operation: KeyringOperation, query: SerfQuery, respond: RespondToQuery): void {
     const request = decodeSerf(query.payload ?? new Uint8Array(0)).message;
     if (request?.type !== 'serf.keyRequest') return;
-    const error = this.#execute(operation, request.key, query.ltime);
+    const error = this.#execute(operation, request.key, query);
     this.#core.counters.add(error === '' ? 'key_requests' : 'key_requests_failed');
     const response: SerfKeyResponse = {
       type: 'serf.keyResponse',
@@ -76,20 +74,18 @@ export class InternalQueries {
   }
 
   /** Returns the error message, or ''. */
-  #execute(operation: KeyOperation, key: Uint8Array, ltime: number): string {
-    const { keyring, onEvent } = this.#core;
+  #execute(operation: KeyringOperation, key: Uint8Array, { ltime, sourceNode }: SerfQuery): string {
+    const { config, keyring, onEvent } = this.#core;
     if (keyring.primary === null) return 'this agent does not encrypt gossip';
+    if (!config.acceptsKeyQueries) return 'this host is enrolled: run `rollcall keyring` on a server';
+    if (operation === 'list') return '';
     try {
-      if (operation === 'install') keyring.add(key);
-      else if (operation === 'use') keyring.use(key);
-      else if (operation === 'remove') keyring.remove(key);
+      keyring.change(operation, key, ltime);
     } catch (error) {
       if (isExpected(error)) return error.message;
       throw error;
     }
-    if (operation === 'list') return '';
-    keyring.noteOperation(ltime);
-    onEvent({ kind: 'keys-changed' });
+    onEvent({ kind: 'keys-changed', by: sourceNode });
     return '';
   }
 

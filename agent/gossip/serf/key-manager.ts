@@ -1,28 +1,14 @@
 /** Runs a key operation on all members by a query (Serf: `keymanager.go`) and collects their responses. */
 import { decodeSerf, encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
+import type { KeyReport, KeyringOperation } from '../../../proto/schema/rpc/keyring.ts';
 import type { Members } from '../members/member-table.ts';
-import { type KeyOperation, keyQueryName } from './internal-queries.ts';
+import { keyQueryName } from './internal-queries.ts';
 import type { Serf } from './serf.ts';
-
-export interface KeyReport {
-  /** Members that should have responded, with this one. */
-  readonly members: number;
-  readonly succeeded: number;
-  /** Member → error. */
-  readonly failures: Readonly<Record<string, string>>;
-  /** Members that did not respond in time. */
-  readonly silent: readonly string[];
-  /** For `list`: key in base64 → number of members that have it, and number that use it as primary key. */
-  readonly keys: Readonly<Record<string, number>>;
-  readonly primaryKeys: Readonly<Record<string, number>>;
-  /** For `list`: member → its keys, primary key first. */
-  readonly rings: Readonly<Record<string, readonly string[]>>;
-}
 
 /** `key` is empty for `list`. Throws what `Serf.query` throws. */
 export function queryAllKeys(
   { members, serf }: { readonly members: Members; readonly serf: Serf },
-  operation: KeyOperation,
+  operation: KeyringOperation,
   key: Uint8Array,
   onDone: (report: KeyReport) => void,
 ): void {

@@ -97,8 +97,8 @@ async function forceLeave(
   const { isRetired, isRevoked } = await rpc
     .call('node.retire', params, { timeoutMs: 3_000 })
     .catch((error) => {
-      // The next leader learns from gossip that a failed member was removed, but gossip revokes no certificate.
-      if (isExpected(error) && isMember && !hasLeft && !config().enrollment)
+      // The next leader learns from gossip that a failed member was removed. With access control it does not believe that.
+      if (isExpected(error) && isMember && !hasLeft && request.token === undefined)
         return { isRetired: false, isRevoked: false };
       throw error;
     });

@@ -3,8 +3,7 @@
  * with all necessary operations.
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import type { KeyOperation } from '../../gossip/serf/internal-queries.ts';
-import type { KeyReport } from '../../gossip/serf/key-manager.ts';
+import type { KeyReport, KeyringOperation } from '../../../proto/schema/rpc/keyring.ts';
 import type { RotationStatus } from '../../gossip-runtime/key-rotation.ts';
 import { parseJsonBody } from '../body.ts';
 import { multiError } from '../consul-errors.ts';
@@ -37,7 +36,7 @@ export const keyringRoutes = defineRoutes(schemas, {
   'PUT /v1/agent/key-rotation': { access: 'keyring:write', handler: startRotation },
   'DELETE /v1/agent/key-rotation': {
     access: 'keyring:write',
-    handler: async (_request, { keyRotation }) => statusJson(await keyRotation.abort()),
+    handler: async ({ token }, { keyRotation }) => statusJson(await keyRotation.abort(token)),
   },
 });
 
@@ -45,7 +44,7 @@ export const keyringRoutes = defineRoutes(schemas, {
 async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Keyrings[]>> {
   parseRelayFactor(request);
   request.boolean('local-only', (value) => `Bad request: Error parsing local-only: ${JSON.stringify(value)}`);
-  const report = await context.keys('list', '');
+  const report = await context.keys('list', '', request.token);
   rejectFailures(report, context);
   // Members without a response are named, and the keys of the others are returned.
   const messages = Object.fromEntries(report.silent.map((name) => [name, 'no answer']));
@@ -64,13 +63,13 @@ async function list(request: ApiRequest, context: RouteContext): Promise<ApiResp
 }
 
 async function changeKeys(
-  operation: KeyOperation,
+  operation: KeyringOperation,
   request: ApiRequest,
   context: RouteContext,
 ): Promise<ApiResponse> {
   parseRelayFactor(request);
   const key = parseKey(request);
-  const report = await context.keys(operation, key).catch((error: unknown) => {
+  const report = await context.keys(operation, key, request.token).catch((error: unknown) => {
     throw isExpected(error, 'BAD_REQUEST') ? lanError(error.message, context) : error;
   });
   rejectFailures(report, context);
@@ -85,12 +84,12 @@ async function startRotation(
   request: ApiRequest,
   { keyRotation }: RouteContext,
 ): Promise<ApiResponse<Rotation>> {
-  if (request.has('resume')) return statusJson(keyRotation.resume());
+  if (request.has('resume')) return statusJson(keyRotation.resume(request.token));
   const { Key = null } = request.body.length === 0 ? {} : parseJsonBody(request);
   if (Key !== null && typeof Key !== 'string') {
     throw new ExpectedError('BAD_REQUEST', 'Key must be a string');
   }
-  return statusJson(await keyRotation.start(Key));
+  return statusJson(await keyRotation.start(Key, request.token));
 }
 
 function statusJson({ state, step, reason, to, from }: RotationStatus): ApiResponse<Rotation> {

@@ -10,6 +10,7 @@ export * from './cursors.ts';
 export * from './enrollment.ts';
 export * from './events.ts';
 export * from './journal.ts';
+export * from './keyring.ts';
 export * from './kv.ts';
 export * from './lists.ts';
 export * from './liveness.ts';

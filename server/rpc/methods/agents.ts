@@ -10,9 +10,16 @@ import { agentRpc } from '../../../proto/schema/rpc/agents.ts';
 import { verifyAgent } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 import { requireChecksRead } from './check-access.ts';
-import { consensusOf } from './context.ts';
+import { consensusOf, type MethodContext } from './context.ts';
 
-type AgentMethod = 'agent.output' | 'agent.values' | 'agent.uptime' | 'agent.run' | 'agent.maintenance';
+type AgentMethod =
+  | 'agent.output'
+  | 'agent.values'
+  | 'agent.uptime'
+  | 'agent.run'
+  | 'agent.maintenance'
+  | 'agent.keyring';
+type AgentParams<M extends AgentMethod> = RpcCalls[M]['params'] & { readonly node: string };
 
 /** A running agent answers from memory; waiting longer would not help. */
 const agentTimeoutMs = 1_500;
@@ -41,7 +48,7 @@ export const agentMethods = defineMethods(agentRpc, {
     access: ({ node, checks }, request) => requireChecksRead(node, checks, request),
     runsOn: 'any',
     idempotency: 'read',
-    handle: (params, request) => askAgent('agent.output', params, request),
+    handle: (params, request) => passOn('agent.output', params, request),
   },
   'agent.values': {
     access: ({ node, check }, request) => requireChecksRead(node, [check], request),
@@ -52,20 +59,20 @@ export const agentMethods = defineMethods(agentRpc, {
       const [agent] = request.consensus.fsm.state.targetAgents.get(node) ?? [];
       const params =
         agent === undefined ? { node, check } : { node: agent, check: targetCheckId(node, check) };
-      return askAgent('agent.values', params, request);
+      return passOn('agent.values', params, request);
     },
   },
   'agent.uptime': {
     access: 'servers',
     runsOn: 'any',
     idempotency: 'read',
-    handle: (params, request) => askAgent('agent.uptime', params, request),
+    handle: (params, request) => passOn('agent.uptime', params, request),
   },
   'agent.run': {
     access: requireOperator,
     runsOn: 'any',
     idempotency: 'notIdempotent',
-    handle: (params, request) => askAgent('agent.run', params, request),
+    handle: (params, request) => passOn('agent.run', params, request),
   },
   'agent.maintenance': {
     access: requireOperator,
@@ -73,7 +80,7 @@ export const agentMethods = defineMethods(agentRpc, {
     runsOn: (params, request) => (isAppliedNode(params, request) ? 'leader' : 'any'),
     idempotency: 'idempotent',
     handle: async (params, request) => {
-      if (!isAppliedNode(params, request)) return askAgent('agent.maintenance', params, request);
+      if (!isAppliedNode(params, request)) return passOn('agent.maintenance', params, request);
       const { node, enable, reason } = params;
       await request.consensus.raftNode.propose({ kind: 'applied.maintenance', v: 1, node, enable, reason });
       return {};
@@ -81,16 +88,51 @@ export const agentMethods = defineMethods(agentRpc, {
   },
 });
 
-/** Rejects with NOT_FOUND when no server has a verified connection to the agent, and with TIMEOUT when the agent does not answer. */
-async function askAgent<M extends AgentMethod>(
+/** A request from another server is not passed to further servers, because that server asks all of them itself. */
+function passOn<M extends AgentMethod>(
   method: M,
-  params: RpcCalls[M]['params'] & { readonly node: string },
+  params: AgentParams<M>,
   { context, caller }: MethodRequest,
+) {
+  return caller.kind === 'server'
+    ? askConnectedAgent(method, params, context)
+    : askAgent(method, params, context);
+}
+
+/** Rejects with NOT_FOUND when no server has a verified connection to the agent, and with TIMEOUT when the agent does not answer. */
+export async function askAgent<M extends AgentMethod>(
+  method: M,
+  params: AgentParams<M>,
+  context: MethodContext,
 ): Promise<RpcCalls[M]['answer']> {
-  const timeoutMs = method === 'agent.run' || method === 'agent.maintenance' ? workTimeoutMs : agentTimeoutMs;
-  const { fsm } = consensusOf(context);
-  const row = fsm.state.catalog.node(params.node);
-  if (row === undefined) throw noConnection(params.node);
+  const timeoutMs = timeoutOf(method);
+  const { nodeId, agent } = await findAgent(params.node, context);
+  if (agent !== null) return agent.call(method, params, { timeoutMs });
+  // The agent of a server is connected to that server only.
+  const others = consensusOf(context).fsm.state.servers.has(nodeId) ? [nodeId] : context.otherServers();
+  const asked = others.map((id) => context.rpc(id).call(method, params, { timeoutMs: timeoutMs + detourMs }));
+  return firstOf(asked, params.node);
+}
+
+/** As `askAgent`, but only on a connection to this server. */
+export async function askConnectedAgent<M extends AgentMethod>(
+  method: M,
+  params: AgentParams<M>,
+  context: MethodContext,
+): Promise<RpcCalls[M]['answer']> {
+  const { agent } = await findAgent(params.node, context);
+  if (agent === null) throw noConnection(params.node);
+  return agent.call(method, params, { timeoutMs: timeoutOf(method) });
+}
+
+function timeoutOf(method: AgentMethod): number {
+  return method === 'agent.run' || method === 'agent.maintenance' ? workTimeoutMs : agentTimeoutMs;
+}
+
+/** `agent` is the verified connection of the node to this server, or null. Rejects with NOT_FOUND for a node without an agent. */
+async function findAgent(name: string, context: MethodContext) {
+  const row = consensusOf(context).fsm.state.catalog.node(name);
+  if (row === undefined) throw noConnection(name);
   if (row.appliedAs !== undefined) {
     throw new ExpectedError(
       'NOT_FOUND',
@@ -104,12 +146,7 @@ async function askAgent<M extends AgentMethod>(
     if (isExpected(error)) return null;
     throw error;
   });
-  if (agent !== null) return agent.call(method, params, { timeoutMs });
-  if (caller.kind === 'server') throw noConnection(params.node);
-  // The agent of a server is connected to that server only.
-  const others = fsm.state.servers.has(row.id) ? [row.id] : context.otherServers();
-  const asked = others.map((id) => context.rpc(id).call(method, params, { timeoutMs: timeoutMs + detourMs }));
-  return firstOf(asked, params.node);
+  return { nodeId: row.id, agent };
 }
 
 async function firstOf<Answer>(asked: ReadonlyArray<Promise<Answer>>, node: string): Promise<Answer> {

@@ -13,6 +13,7 @@ import { cursorMethods } from './cursors.ts';
 import { enrollmentMethods } from './enrollment.ts';
 import { eventMethods } from './events.ts';
 import { journalMethods } from './journal.ts';
+import { keyringMethods } from './keyring.ts';
 import { kvMethods } from './kv.ts';
 import { listMethods } from './lists.ts';
 import { livenessMethods } from './liveness.ts';
@@ -38,6 +39,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...enrollmentMethods,
   ...eventMethods,
   ...journalMethods,
+  ...keyringMethods,
   ...kvMethods,
   ...listMethods,
   ...livenessMethods,

@@ -1,6 +1,7 @@
 /** Observations of agents for the leader, and the probes with which it verifies them. */
 import type { Rpc } from '../../../proto/rpc.ts';
 import { livenessRpc, type Observation } from '../../../proto/schema/rpc/liveness.ts';
+import { needsOwnAgent } from '../../liveness/facts.ts';
 import { aged, observationOf } from '../../liveness/observation.ts';
 import { pingNode } from '../../liveness/ping-node.ts';
 import { type Caller, requireAgent, verifyAgent } from '../caller.ts';
@@ -38,7 +39,12 @@ export const livenessMethods = defineMethods(livenessRpc, {
     handle: async ({ node, nodeId, ping }, { context }) => {
       const { clock, gossip, name } = context;
       const callAgent = () => pingConnections(context, { node, nodeId });
-      const result = ping && (await pingNode({ clock, gossip, callAgent }, { node, nodeId, address: ping }));
+      const row = context.consensus()?.fsm.state.catalog.node(node);
+      // Such an agent reports its new address itself, and answers on its RPC connection until then.
+      const mayHaveMoved =
+        row === undefined || !needsOwnAgent({ row, hasAccessControl: context.tokens !== null });
+      const result =
+        ping && (await pingNode({ clock, gossip, callAgent }, { node, nodeId, address: ping, mayHaveMoved }));
       const member = gossip.member(node);
       return {
         result,

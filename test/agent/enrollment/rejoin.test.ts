@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Lockout } from '../../../agent/enrollment/ask-to-rejoin.ts';
 import { Rejoin } from '../../../agent/enrollment/rejoin.ts';
-import { keyToBase64 } from '../../../agent/gossip/keyring.ts';
 import { ringOf } from '../../../agent/gossip-runtime/keyring-file.ts';
 import type { Admission } from '../../../proto/enrollment/exchange.ts';
+import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
 import { startTask } from '../../../proto/tasks.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
@@ -50,8 +50,8 @@ function start(keys: string[], version: number, reply: Admission | Lockout) {
       ring: () => host.ring,
       members: () => [],
       join: async () => ({ joined: 1, failures: [] }),
-      replaceKeyring: async (...ring) => {
-        host.ring = ringOf(...ring);
+      replaceKeyring: async (keys, version) => {
+        host.ring = ringOf(keys, version);
       },
     },
     isCutOff: () => host.isCutOff,

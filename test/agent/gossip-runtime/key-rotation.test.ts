@@ -1,17 +1,12 @@
 import { expect, test } from 'vitest';
-import type { KeyOperation } from '../../../agent/gossip/serf/internal-queries.ts';
-import type { KeyReport } from '../../../agent/gossip/serf/key-manager.ts';
 import { KeyRotation, nextStep, type SavedRotation } from '../../../agent/gossip-runtime/key-rotation.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
+import type { KeyReport, KeyringOperation } from '../../../proto/schema/rpc/keyring.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 
 const old = Buffer.alloc(32, 1).toString('base64');
 const target = Buffer.alloc(32, 2).toString('base64');
-
-function tagsOf(name: string): Record<string, string> {
-  if (name === 'consul') return {};
-  return /^s\d/.test(name) ? { rc_gossip: '1', rc_port: '8300' } : { rc_gossip: '1' };
-}
 
 /** Members with their keyrings. */
 class Cluster {
@@ -39,11 +34,9 @@ class Cluster {
         [...new Set([...this.rings.keys(), ...this.failed, ...this.left])].map((name) => ({
           name,
           state: this.failed.has(name) ? 'failed' : this.left.has(name) ? 'left' : 'alive',
-          tags: tagsOf(name),
-          address: { host: name, port: 8301 },
+          tags: (name === 'consul' ? {} : { rc_gossip: '1' }) as Record<string, string>,
         })),
       isEnrolled,
-      voters: async () => ['s1:8300', 's2:8300', 's3:8300'],
       saved: {
         read: () => this.stored.value,
         write: (value) => {
@@ -54,7 +47,7 @@ class Cluster {
     });
   }
 
-  ask(operation: KeyOperation, key: string): KeyReport {
+  ask(operation: KeyringOperation, key: string): KeyReport {
     if (operation !== 'list') this.operations.push(`${operation} ${key === old ? 'old' : 'new'}`);
     const present = [...this.rings].filter(([name]) => !this.failed.has(name));
     const answering = present.filter(([name]) => !this.away.has(name));
@@ -70,7 +63,7 @@ class Cluster {
     };
   }
 
-  changed(ring: string[], operation: KeyOperation, key: string): string[] {
+  changed(ring: string[], operation: KeyringOperation, key: string): string[] {
     const others = ring.filter((known) => known !== key);
     if (operation === 'install') return ring.includes(key) ? ring : [...ring, key];
     if (operation === 'use') return [key, ...others];
@@ -145,25 +138,27 @@ test('a member that was shut down is named, because it will be locked out', asyn
   await cluster.clock.settleFor(0);
   expect(cluster.rotation.status()).toMatchObject({
     state: 'done',
-    reason: expect.stringContaining('locked out: c.'),
+    reason: expect.stringContaining('Locked out: c.'),
   });
 });
 
-test('an enrolled cluster waits for a majority of the servers and for a failed agent of Consul, but not for other hosts', async () => {
+test('an enrolled cluster waits for a leader, but not for failed hosts, and names those that miss the key', async () => {
   const cluster = new Cluster(['s1', 's2', 's3']);
   cluster.rotation = cluster.agent(true);
-  cluster.failed.add('s2').add('s3').add('web').add('consul');
+  cluster.failed.add('s3').add('web').add('consul');
+  const { ask } = cluster;
+  cluster.ask = (operation, key) => {
+    if (operation === 'use') throw new ExpectedError('NO_LEADER');
+    return ask.call(cluster, operation, key);
+  };
   await cluster.rotation.start(target);
   await cluster.clock.settleFor(10_000);
   expect(cluster.rotation.status().reason).toContain('waiting for a majority');
-  cluster.failed.delete('s2');
-  await cluster.clock.settleFor(10_000);
-  expect(cluster.rotation.status().reason).toContain('without the new key: consul (');
-  cluster.failed.delete('consul');
+  cluster.ask = ask;
   await cluster.clock.settleFor(2_000);
   expect(cluster.rotation.status()).toMatchObject({
     state: 'done',
-    reason: expect.stringContaining('Down or unreachable: s3, web.'),
+    reason: expect.stringMatching(/^Down, unreachable or removed: s3, web\..* Locked out: consul\./),
   });
 });
 

@@ -2,9 +2,9 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { keyToBase64 } from '../../../agent/gossip/keyring.ts';
 import { loadKeyring, saveKeyring } from '../../../agent/gossip-runtime/keyring-file.ts';
 import { RealDisk } from '../../../agent/host/disk.ts';
+import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
 
 const keys = ['AAECAwQFBgcICQoLDA0ODw==', 'EBESExQVFhcYGRobHB0eHyAhIiMkJSYnKCkqKywtLi8='] as const;
 const disk = new RealDisk();

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { Keyring, keyFromBase64, keyToBase64 } from '../../../agent/gossip/keyring.ts';
+import { Keyring } from '../../../agent/gossip/keyring.ts';
+import { keyFromBase64, keyToBase64 } from '../../../proto/gossip/encryption.ts';
 
 const key = (fill: number, length = 16) => new Uint8Array(length).fill(fill);
 

@@ -11,6 +11,7 @@ function ask(checks: Array<Partial<LocalCheck>>, ids: string[], node = 'web-1', 
   const { local } = localHost();
   local.checks = () => checks as LocalCheck[];
   const callbacks = makeAgentRpcHandlers('web-1', local, neverAsked, {
+    gossip: () => null,
     onPing: () => {},
     token: () => undefined,
     uptime: { report: () => ({ runningMs: 0 }) },

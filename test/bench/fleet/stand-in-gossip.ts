@@ -78,6 +78,7 @@ export class StandInGossip {
       stop: ignored,
       forceLeave: unsupported,
       keys: unsupported,
+      changeKeyring: unsupported,
     };
   }
 

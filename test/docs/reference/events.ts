@@ -42,6 +42,8 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'server.removed': 'A server was removed from the Raft configuration.',
   'security.rejected': 'An agent has dropped foreign gossip packets, for example with a wrong key.',
   'security.name_conflict': 'Two agents use the same node name.',
+  'security.keyring_changed':
+    'The gossip keys of an agent have changed. `Evidence` has those before and after, the primary key first, each as the first 8 digits of its SHA-256.',
   'agent.stalled': 'The process of an agent did not run for some time.',
   'agent.clock_jumped': 'The wall clock of a host has jumped.',
 };

@@ -2,6 +2,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { NodeProbe, Observation } from '../../../proto/rpc.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
+import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { Liveness } from '../../../server/liveness/liveness.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { applicant, joinTokenOf, tokenFields } from '../enrollment/fixtures.ts';
@@ -33,8 +34,8 @@ beforeEach(() => {
   harness.timeMs = clock.wallMs() - hourMs;
 });
 
-function lead(): void {
-  const context = contextOf(clock, harness, gossip);
+function lead(overrides: Partial<LivenessContext> = {}): void {
+  const context = { ...contextOf(clock, harness, gossip), ...overrides };
   const probe: typeof context.probe = async (server, params, timeoutMs) => {
     const result = results[params.node]?.[context.voters().indexOf(server)];
     if (result === 'down') throw new ExpectedError('CONNECTION_LOST');
@@ -529,4 +530,40 @@ test('gossip does not bring a revoked node back, also after it was reaped, but i
   void liveness.ensureNode(identityOf('web-1'));
   await clock.settleFor(1_000);
   expect(state()).toBe('alive');
+});
+
+/** The agent of web-1 has written its journal with its token, and answers no call from now on. */
+function leadWithAccessControl(): void {
+  harness.alive('web-1');
+  harness.journal('web-1', [put(1, checkOf('disk'))]);
+  gossip.setMember('web-1');
+  lead({ hasAccessControl: true, uptime: () => Promise.reject(new ExpectedError('NOT_FOUND')) });
+}
+
+test.each([
+  ['refutes the suspicion at once', [{ state: 'suspect' }, { state: 'alive', incarnation: 2 }]],
+  ['announces another address for it', [{ host: '10.9.9.9', incarnation: 2 }]],
+] as const)(
+  'with access control, a node that no server reaches fails although a member %s',
+  async (_, changes) => {
+    leadWithAccessControl();
+    results['web-1'] = ['timeout', 'timeout', 'timeout'];
+    for (const change of changes) gossip.setMember('web-1', change);
+    await clock.settleFor(55_000);
+    expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('alive');
+    await clock.settleFor(10_000);
+    expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('failed');
+  },
+);
+
+test('with access control, a member that answers pings for a failed node, or takes its name after it was reaped, does not end its problem', async () => {
+  leadWithAccessControl();
+  gossip.setMember('web-1', { state: 'failed' });
+  await clock.settleFor(5_000);
+  harness.newEvents();
+  gossip.setMember('web-1', { state: 'alive', incarnation: 2 });
+  await clock.settleFor(10_000);
+  harness.commit({ kind: 'node.reap', v: 1, node: 'web-1', life: 1 });
+  await clock.settleFor(70_000);
+  expect(harness.newEvents()).toEqual([expect.stringContaining('node.reaped')]);
 });

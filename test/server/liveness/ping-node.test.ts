@@ -18,6 +18,19 @@ test.each([
     gossip.setMember('web', { host: '10.0.0.2' });
     const callAgent = () => (isConnected ? [Promise.resolve()] : []);
     const context = { clock: new VirtualClock(), gossip, callAgent };
-    expect(await pingNode(context, { node: 'web', nodeId: 'id-web', address })).toBe(expected);
+    expect(await pingNode(context, { node: 'web', nodeId: 'id-web', address, mayHaveMoved: true })).toBe(
+      expected,
+    );
   },
 );
+
+test('an answer from an announced address does not count for a node that reports its address itself', async () => {
+  const address = { host: '10.0.0.1', port: 8301 };
+  const ping = async (_: string, { host }: Endpoint) => (host === address.host ? 'timeout' : 'answered');
+  const gossip = Object.assign(new FakeGossip(), { ping });
+  gossip.setMember('web', { host: '10.0.0.2' });
+  const context = { clock: new VirtualClock(), gossip, callAgent: () => [] };
+  expect(await pingNode(context, { node: 'web', nodeId: 'id-web', address, mayHaveMoved: false })).toBe(
+    'timeout',
+  );
+});

@@ -191,7 +191,7 @@ test.each([
   expect(system.leader!.api!.membership.member(name)?.address.host).toBe(stolen.host.site);
   const { nodes, checks } = await rows('a1');
   expect(nodes).toMatchObject([{ id: nodeId, address: agent.host.site }]);
-  expect(nodes[0]?.state).toBe(name === 'a1' && hasId ? 'alive' : 'failed');
+  expect(nodes[0]?.state).toBe('failed');
   expect(checks.map(({ id }) => id)).toContain('shop');
 });
 
@@ -215,14 +215,60 @@ test('the gossip key is enough to add a node to the catalog', async () => {
   expect((await rows('a1')).nodes).toMatchObject([{ state: 'alive' }]);
 });
 
-test('the gossip key is enough to make a failed node leave, which removes its checks', async () => {
-  const { agent, settle, wait, rows, startCopy } = await start();
+test.each([
+  ['has failed', 40_000, false],
+  ['has failed, with prune', 40_000, true],
+  ['has just lost power', 0, false],
+  ['has just lost power, with prune', 0, true],
+])('the gossip key cannot end or prevent the problem of a node that %s', async (_, waitMs, prune) => {
+  const { agent, rpc, settle, wait, rows, startCopy } = await start();
   const stolen = await startCopy('');
-  agent.end('kill');
+  agent.end('power');
+  await settle(waitMs);
+  for (let round = 0; round < 20; round++) {
+    await wait(stolen.api!.membership.forceLeave('a1', { prune }));
+    await settle(500);
+  }
+  await settle(70_000);
+  const { nodes, checks } = await rows('a1');
+  expect(nodes).toMatchObject([{ state: 'failed' }]);
+  expect(checks.map(({ id }) => id)).toContain('shop');
+  expect(await wait(rpc.call('node.retire', { node: 'a1' }))).toMatchObject({ isRetired: true });
+});
+
+test.each(['client agent', 'follower', 'leader'])(
+  'with access control, a %s that is shut down has left, and is alive again after its start',
+  async (role) => {
+    const { system, agent, settle, wait } = await start();
+    const host =
+      role === 'client agent'
+        ? agent
+        : system.servers.find(({ isLeader }) => isLeader === (role === 'leader'))!;
+    const { node } = host.api!.facts;
+    const state = async () => {
+      const query = { query: { of: 'node', node }, mode: 'default', maxStaleMs: null } as const;
+      // The catalog lists a failed client agent, but not one that has left.
+      return (
+        (await wait(system.leader!.api!.rpc.call('catalog.query', query))).rows.nodes[0]?.state ?? 'left'
+      );
+    };
+    host.stop();
+    await settle(30_000);
+    expect(await state()).toBe('left');
+    host.start();
+    await settle(8_000);
+    expect(await state()).toBe('alive');
+  },
+);
+
+test('with access control, a node is alive again when it resumes after a pause', async () => {
+  const { agent, settle, rows } = await start();
+  agent.pause();
   await settle(40_000);
-  await wait(stolen.api!.membership.forceLeave('a1', { prune: false }));
+  expect((await rows('a1')).nodes).toMatchObject([{ state: 'failed' }]);
+  agent.resume();
   await settle(5_000);
-  expect((await rows('a1')).checks).toEqual([]);
+  expect((await rows('a1')).nodes).toMatchObject([{ state: 'alive' }]);
 });
 
 test('without a leader, a copy is detected and a stolen host still displaces no agent', async () => {

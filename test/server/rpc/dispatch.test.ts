@@ -82,6 +82,8 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'agent.ping': [servers, { node }],
   'agent.run': [managers, { node, check: 'x' }],
   'agent.token': [servers, {}],
+  'agent.keyring': [servers, { node, operation: 'list', key: '', version: 0 }],
+  'keyring.run': [managers, { operation: 'install', key: '' }],
   'agent.uptime': [servers, { node }],
   'agent.values': [ownNode, { node, check: 'serfHealth' }],
   'applied.indexes': [ownNode, member],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { keyFromBase64 } from '../../../../agent/gossip/keyring.ts';
+import { keyFromBase64 } from '../../../../proto/gossip/encryption.ts';
 import { rollcall } from '../harness.ts';
 
 test('keygen prints only a new gossip key of 32 bytes', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { KeyReport } from '../../../../agent/gossip/serf/key-manager.ts';
+import type { KeyReport } from '../../../../proto/schema/rpc/keyring.ts';
 import { GossipCluster } from '../../../sim/gossip/cluster.ts';
 
 const key = new Uint8Array(16).fill(1);
