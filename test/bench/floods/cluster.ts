@@ -1,0 +1,97 @@
+/** An enrolled cluster of real processes, which starts from the same files for each flood. */
+import { execFile } from 'node:child_process';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { nodeFlagsOfService } from '../service-flags.ts';
+import { Program, temporaryFolder, until } from '../support/program.ts';
+import { type Host, type Hosts, ports } from './flood.ts';
+
+const program = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
+const folder = temporaryFolder();
+const [current, saved] = [join(folder, 'current'), join(folder, 'saved')];
+/** Several benchmarks can run at the same time, each with its own addresses. */
+const network = `127.31.${process.pid % 256}`;
+
+function hostOf(name: string, number: number): Host {
+  return { name, address: `${network}.${number}`, home: join(current, name) };
+}
+
+export const hosts: Hosts = {
+  server: hostOf('server', 1),
+  client: hostOf('client', 2),
+  witness: hostOf('witness', 3),
+  latecomer: hostOf('latecomer', 4),
+};
+const running = new Map<Host, Program>();
+
+/** Runs `init` and `enroll`, and saves the files of all hosts. */
+export async function enrollHosts(): Promise<void> {
+  const { server, ...clients } = hosts;
+  const [token] = /rollcall1-client-\S+/.exec(await setUp(server, 'init'))!;
+  startAgent(server);
+  await Promise.all(Object.values(clients).map((host) => setUp(host, 'enroll', token, '--wait', '60s')));
+  await running.get(server)!.stop('SIGTERM');
+  cpSync(current, saved, { recursive: true });
+}
+
+async function setUp({ name, address, home }: Host, ...args: string[]): Promise<string> {
+  const folders = ['--config', `${home}/etc`, '--data-dir', `${home}/data`];
+  const flags = [...folders, '--node', name, '--bind', address, '--client', address];
+  const env = { HOME: home };
+  const { stdout } = await promisify(execFile)(process.execPath, [program, ...args, ...flags], { env });
+  const certificates = `${home}/data/enrollment`;
+  const config = {
+    ports: { https: ports.https, read_only: ports.readOnly, status_page: ports.statusPage },
+    tls: { https: { cert_file: `${certificates}/cert.pem`, key_file: `${certificates}/key.pem` } },
+    status_page: { groups: [{ name: 'Hosts', services: [{ node: 'server' }] }] },
+    checks: [{ id: 'probe', name: 'probe', ttl: '1h', status: 'passing' }],
+  };
+  writeFileSync(`${home}/etc/floods.json`, JSON.stringify(config));
+  return stdout;
+}
+
+/** Starts all hosts but the latecomer. The processes are new, because memory that an earlier flood took would hide the growth. */
+export async function startCluster(): Promise<void> {
+  rmSync(current, { recursive: true });
+  cpSync(saved, current, { recursive: true });
+  const { server, client, witness } = hosts;
+  startAgent(server);
+  await until('a leader', async () => (await call(server, 'GET', '/v1/status/leader')).match(/\d/)?.[0]);
+  await Promise.all([client, witness].map(startAndRegister));
+}
+
+export async function stopCluster(): Promise<void> {
+  await Promise.all([...running.values()].map((agent) => agent.stop()));
+}
+
+/** Resolves when the check of the host is in the catalog, which needs gossip and an RPC connection. */
+export async function startAndRegister(host: Host): Promise<void> {
+  startAgent(host);
+  const checks = () => call(hosts.server, 'GET', `/v1/health/node/${host.name}`);
+  await until(`${host.name} connects`, async () => (await checks()).includes('"probe"') || undefined);
+}
+
+function startAgent(host: Host): void {
+  const args = [program, 'agent', '--config', `${host.home}/etc`, '--log-level', 'error'];
+  running.set(host, new Program(process.execPath, [...nodeFlagsOfService(), ...args]));
+}
+
+export function pidOf(host: Host): number {
+  return running.get(host)!.pid;
+}
+
+/** The token with all rights. */
+export function operatorHeaders(): Record<string, string> {
+  return { 'X-Consul-Token': readFileSync(`${hosts.server.home}/etc/operator.token`, 'utf8').trim() };
+}
+
+/** Sends a request with the operator's token, and returns the body. Rejects unless the status is 200. */
+export async function call({ address }: Host, method: string, path: string): Promise<string> {
+  const options = { method, headers: operatorHeaders(), signal: AbortSignal.timeout(15_000) };
+  const response = await fetch(`http://${address}:${ports.http}${path}`, options);
+  const body = await response.text();
+  if (response.status !== 200) throw new Error(`${method} ${path}: ${response.status} ${body}`);
+  return body;
+}

@@ -1,0 +1,7 @@
+/** All floods by name. To add one, add an entry to one of these tables. */
+import type { Flood } from './flood.ts';
+import { floodsWithoutCredentials } from './without-credentials.ts';
+
+export const floods: Readonly<Record<string, Flood>> = {
+  ...floodsWithoutCredentials,
+};
