@@ -3,14 +3,24 @@ import type { Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import type { Endpoint } from '../../proto/host.ts';
+import {
+  type BudgetedConnection,
+  ConnectionBudget,
+  type OnRefused,
+  reportTo,
+} from '../../proto/listeners/connection-budget.ts';
 import { loadSafely } from '../../proto/open-files.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import type { Transport } from './message.ts';
 import type { DnsContext, Responder } from './responder.ts';
 import { MessageReader, withLength } from './tcp-messages.ts';
 
-/** TCP connections; a further one closes the oldest. */
-const connectionsMax = 256;
+/** For all TCP connections, because DNS has no authentication. */
+const limits = { connectionsMax: 512, bytesMax: 8 * 1024 * 1024 };
+/** Memory of a query that waits for its answer, besides its bytes. */
+const queryOverheadBytes = 128;
+/** Further answers over UDP are dropped while so many bytes wait for the network. */
+const unsentBytesMax = 1024 * 1024;
 const idleTimeoutMs = 10_000;
 /** A longer message over TCP ends the connection. */
 const queryBytesMax = 4_096;
@@ -22,12 +32,16 @@ export interface RunningDns {
 }
 
 /** Rejects with the error of Node.js (`EADDRINUSE`, `EADDRNOTAVAIL` …) when it cannot listen on the address. */
-export async function startDns(context: DnsContext, { host, port }: Endpoint): Promise<RunningDns> {
+export async function startDns(
+  context: DnsContext,
+  { host, port }: Endpoint,
+  onRefused: OnRefused = () => {},
+): Promise<RunningDns> {
   const answer = lazyAnswer(context);
   const udp = await listenUdp({ host, port }, answer);
   const address = { host, port: udp.address().port };
   try {
-    const tcp = await listenTcp(address, answer);
+    const tcp = await listenTcp(address, answer, onRefused);
     return {
       address,
       stop: async () => {
@@ -76,21 +90,22 @@ async function listenUdp({ host, port }: Endpoint, answer: Answer): Promise<UdpS
   socket.on('error', () => {});
   socket.on('message', async (packet, from) => {
     const response = await answer(packet, 'udp').catch(() => null);
-    if (response !== null && isOpen) socket.send(response, from.port, from.address, () => {});
+    if (response !== null && isOpen && socket.getSendQueueSize() < unsentBytesMax)
+      socket.send(response, from.port, from.address, () => {});
   });
   return socket;
 }
 
-async function listenTcp({ host, port }: Endpoint, answer: Answer): Promise<{ stop(): Promise<void> }> {
-  const connections = new Set<Socket>();
+async function listenTcp(
+  { host, port }: Endpoint,
+  answer: Answer,
+  onRefused: OnRefused,
+): Promise<{ stop(): Promise<void> }> {
+  const budget = new ConnectionBudget(() => limits, reportTo(onRefused, 'the DNS port'));
   const server = createServer((socket) => {
-    const [oldest] = connections;
-    if (connections.size >= connectionsMax) oldest?.destroy();
-    connections.add(socket);
-    socket.on('close', () => connections.delete(socket));
     socket.on('error', () => {});
     socket.setTimeout(idleTimeoutMs, () => socket.destroy());
-    void answerAll(socket, answer);
+    void answerAll(socket, budget.add(socket), answer);
   });
   server.listen({ host, port });
   await once(server, 'listening');
@@ -100,22 +115,30 @@ async function listenTcp({ host, port }: Endpoint, answer: Answer): Promise<{ st
     stop: async () => {
       const closed = once(server, 'close');
       server.close();
-      for (const socket of connections) socket.destroy();
+      budget.closeAll();
       await closed;
     },
   };
 }
 
 /** Answers the queries of a connection one after the other, so that a client cannot fill the memory with answers. */
-async function answerAll(socket: Socket, answer: Answer): Promise<void> {
+async function answerAll(socket: Socket, budgeted: BudgetedConnection, answer: Answer): Promise<void> {
   const reader = new MessageReader(queryBytesMax);
   try {
     for await (const chunk of socket) {
-      for (const query of reader.add(chunk as Buffer)) {
-        const response = await answer(query, 'tcp');
+      const queries = reader.add(chunk as Buffer);
+      const queryBytes = chunk.length + queries.length * queryOverheadBytes;
+      budgeted.hold(queryBytes);
+      for (const query of queries) {
+        const response = socket.destroyed ? null : await answer(query, 'tcp');
         if (response === null) return;
+        // The socket reads ahead while the client does not take the response.
+        const waitingBytes = response.length + socket.readableLength;
+        budgeted.hold(waitingBytes);
         await new Promise((resolve) => socket.write(withLength(response), resolve));
+        budgeted.hold(-waitingBytes);
       }
+      budgeted.hold(-queryBytes);
     }
   } catch {
     // The client closed the connection, or sent something else than DNS.

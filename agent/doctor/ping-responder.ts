@@ -1,15 +1,17 @@
 /** Listens on the ports of an agent that is not running and answers test pings, so that a server can test those ports. */
 import { once } from 'node:events';
-import { createServer, type Socket } from 'node:net';
+import { createServer } from 'node:net';
 import { encodeMessage } from '../../proto/gossip/memberlist-codec.ts';
 import { memberlistStructs, type StreamMessage } from '../../proto/gossip/messages.ts';
 import { decodePacket, encodePacket } from '../../proto/gossip/packet.ts';
 import { encodeStream, StreamDecoder } from '../../proto/gossip/stream.ts';
+import { ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import { type PingOptions, sealOf } from './ping.ts';
 
-const connectionsMax = 64;
+/** A ping has less than 1 KiB. */
+const limits = { connectionsMax: 64, bytesMax: 1024 * 1024 };
 
 /**
  * Runs `work` while the ports are open. Only pings with `options.name` get an ack, so the members never take this process for the
@@ -31,12 +33,16 @@ export async function whileAnsweringPings<T>(
     const reply = encodePacket([encodeMessage(ack)], { ...framing(), crc: false });
     udp.send(reply, from.port, from.address, () => {});
   });
-  const connections = new Set<Socket>();
+  const budget = new ConnectionBudget(
+    () => limits,
+    () => {},
+  );
   const tcp = createServer((socket) => {
     const decoder = new StreamDecoder('client', options);
-    connections.add(socket);
-    socket.on('error', () => {}).on('close', () => connections.delete(socket));
+    const budgeted = budget.add(socket);
+    socket.on('error', () => {});
     socket.on('data', (chunk) => {
+      budgeted.hold(chunk.length);
       const progress = decoder.push(chunk);
       if (progress.state === 'incomplete') return;
       const ack = progress.state === 'complete' ? ackFor(progress.message) : null;
@@ -44,7 +50,6 @@ export async function whileAnsweringPings<T>(
       else socket.end(encodeStream(ack, { ...framing(), sender: 'server' }));
     });
   });
-  tcp.maxConnections = connectionsMax;
   const rpc = createServer((socket) => socket.destroy());
   try {
     await new Promise<void>((resolve, reject) => udp.on('error', reject).bind(bind.port, bind.host, resolve));
@@ -52,7 +57,7 @@ export async function whileAnsweringPings<T>(
     if (server) await once(rpc.listen({ host: bind.host, port: ports.server }), 'listening');
     return await work();
   } finally {
-    for (const socket of connections) socket.destroy();
+    budget.closeAll();
     for (const listener of [udp, tcp, rpc]) listener.close();
   }
 }

@@ -101,6 +101,9 @@ export class GossipThreadMessages {
         checks.report('stalled', text);
         return;
       }
+      case 'refused':
+        logger.warn(message.message);
+        return;
       case 'disk':
         logger.error(message.message);
         return;

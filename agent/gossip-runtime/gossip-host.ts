@@ -6,6 +6,7 @@ import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk, Endpoint, Random } from '../../proto/host.ts';
 import { hostClock } from '../../proto/host-clock.ts';
 import { hostRandom } from '../../proto/host-random.ts';
+import { RefusalLog } from '../../proto/listeners/refusal-log.ts';
 import { parseAddress } from '../../proto/text/address.ts';
 import { type GossipConfig, gossipProfiles } from '../gossip/config.ts';
 import { Gossip } from '../gossip/gossip.ts';
@@ -57,6 +58,7 @@ interface HostParts {
   readonly ports: GossipHostPorts;
   readonly keyring: Keyring;
   readonly transport: GossipTransport;
+  readonly refusals: RefusalLog;
   readonly snapshot: SerfSnapshotFile | null;
 }
 
@@ -113,13 +115,25 @@ export class GossipHost {
     const keyring = await loadKeyring(ports.disk, settings.keyringPath, settings.keys);
     let host: GossipHost | null = null;
     const opened = await openSnapshot(channel, ports, settings.snapshotPath, () => host!.#gossip.clocks());
+    const warn = (message: string) => channel.post({ message: { kind: 'refused', message } });
+    const refusals = new RefusalLog(ports.clock, { warn }, { what: 'connections on ports.serf_lan' });
     const transport = await ports.openTransport({
       bind: settings.bind,
       streamTimeoutMs: config.streamTimeoutMs,
       onPacket: (from, packet) => host?.gossip.receivePacket(from, packet),
       onStream: (from) => host!.#gossip.acceptStream(from),
+      onRefused: (source, text) => refusals.add(source, text),
     });
-    const parts = { channel, settings, config, ports, keyring, transport, snapshot: opened?.file ?? null };
+    const parts = {
+      channel,
+      settings,
+      config,
+      ports,
+      keyring,
+      transport,
+      refusals,
+      snapshot: opened?.file ?? null,
+    };
     try {
       host = new GossipHost(parts, opened?.content.clocks ?? null);
     } catch (error) {
@@ -299,6 +313,7 @@ export class GossipHost {
     await this.#parts.snapshot?.close();
     await this.#saving;
     await this.#parts.transport.close();
+    this.#parts.refusals.endPeriod();
   }
 }
 

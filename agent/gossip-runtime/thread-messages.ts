@@ -89,6 +89,8 @@ export type GossipThreadMessage =
     >
   /** The main thread was blocked, but not the gossip thread. */
   | { readonly kind: 'main-stall'; readonly stallMs: number }
+  /** Streams were closed because of a limit. */
+  | { readonly kind: 'refused'; readonly message: string }
   /** The snapshot or the keyring could not be written. */
   | { readonly kind: 'disk'; readonly message: string };
 

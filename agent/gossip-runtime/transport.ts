@@ -1,7 +1,10 @@
 /** Port 8301: UDP packets and TCP streams on the same port, with limits for the number of connections and their duration. */
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { streamLimits } from '../../proto/gossip/stream-body.ts';
 import type { Endpoint } from '../../proto/host.ts';
+import { ConnectionBudget, type OnRefused, reportTo } from '../../proto/listeners/connection-budget.ts';
+import { freeBuffer } from '../../proto/listeners/free-buffer.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { unmapIPv4 } from '../gossip/members/addresses.ts';
 import type { StreamFailure, StreamReader, Streams } from '../gossip/stream-transport.ts';
@@ -10,8 +13,8 @@ import { reachableFrom, udpSocketFor } from './udp-socket.ts';
 
 /** As in memberlist, for bursts of packets. */
 const receiveBufferBytes = 2 * 1024 * 1024;
-/** Incoming streams at the same time; further ones are closed at once. */
-const incomingStreamsMax = 256;
+/** For incoming streams. The key of a stream can be verified only at its end, so the largest valid one must fit. */
+const incomingLimits = { connectionsMax: 512, bytesMax: streamLimits.bytesMax + 4 * 1024 * 1024 };
 /** Outgoing streams at the same time; further ones fail. */
 const outgoingStreamsMax = 256;
 /** Attempts to find a port that is free for both TCP and UDP. */
@@ -23,7 +26,10 @@ export interface TransportOptions {
   /** Limit for a whole stream, including the connection, in milliseconds. */
   readonly streamTimeoutMs: number;
   readonly onPacket: (from: Endpoint, packet: Uint8Array) => void;
+  /** The reader must copy the bytes that it wants to keep. */
   readonly onStream: (from: Endpoint) => StreamReader;
+  /** Gets the streams that were closed because of a limit. */
+  readonly onRefused?: OnRefused;
 }
 
 /** `code` is that of Node.js: EADDRINUSE, EADDRNOTAVAIL, EACCES … */
@@ -57,6 +63,7 @@ export class Transport implements Streams {
   readonly #udp: UdpSocket;
   readonly #tcp: Server;
   readonly #open = new Set<Socket>();
+  readonly #budget: ConnectionBudget;
   #outgoingStreams = 0;
   #closed = false;
 
@@ -69,10 +76,11 @@ export class Transport implements Streams {
     // For example an ICMP error for an earlier packet.
     udp.on('error', () => this.#countUnsendable());
     tcp.on('connection', (socket) => this.#serve(socket));
-    tcp.maxConnections = incomingStreamsMax;
-    tcp.on('drop', () => {
+    const onRefused: OnRefused = (source, text) => {
       this.counters.streamsTooMany += 1;
-    });
+      options.onRefused?.(source, text);
+    };
+    this.#budget = new ConnectionBudget(() => incomingLimits, reportTo(onRefused, 'the gossip port'));
     // For example because there is no free file descriptor.
     tcp.on('error', () => {
       this.counters.streamsTooMany += 1;
@@ -157,6 +165,7 @@ export class Transport implements Streams {
     this.counters.streamsServed += 1;
     this.#open.add(socket);
     const from = { host: unmapIPv4(socket.remoteAddress ?? ''), port: socket.remotePort ?? 0 };
+    const budgeted = this.#budget.add(socket);
     const reader = this.#options.onStream(from);
     let isFinished = false;
     const fail = (reason: StreamFailure) => {
@@ -170,9 +179,11 @@ export class Transport implements Streams {
       socket.destroy();
     }, this.#options.streamTimeoutMs);
     socket.on('data', (bytes) => {
-      if (isFinished) return;
-      const step = reader.receive(bytes);
-      if (!step.done) return;
+      if (!isFinished) budgeted.hold(bytes.length);
+      const step = isFinished || socket.destroyed ? null : reader.receive(bytes);
+      freeBuffer(bytes);
+      if (!step?.done) return;
+      budgeted.hold(-socket.bytesRead);
       isFinished = true;
       clearTimeout(limit);
       limit = setTimeout(() => socket.destroy(), this.#options.streamTimeoutMs);

@@ -25,7 +25,10 @@ async function acquire(folder: string): Promise<() => Promise<void>> {
   const path = await socketPath(folder);
   for (let attempt = 1; ; attempt++) {
     // Other processes that want the folder get the id of this one.
-    const server = createServer((connection) => connection.on('error', () => {}).end(`${process.pid}`));
+    // Every local user can connect, so the connection is closed without waiting for the other side.
+    const server = createServer((connection) =>
+      connection.on('error', () => {}).end(`${process.pid}`, () => connection.destroy()),
+    );
     try {
       server.listen({ path });
       await once(server, 'listening');

@@ -2,15 +2,19 @@
  * Limits the time that a client may take to send the body of a request. The limit of Node.js (`requestTimeout`) is the same for all
  * requests of a server and would cut off the upload of a large snapshot.
  */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { hasBody } from './body.ts';
 import { rejectRequest } from './response.ts';
 
 /** For a whole body; for a streamed one, the time without progress. */
 export const bodyTimeoutMs = 60_000;
 
-/** Rejects the request with status 408 if its body is late. */
-export function watchBody(request: IncomingMessage, streams: boolean): void {
+/** Rejects the request with status 408 if its body is late, and closes the connection. */
+export function watchBody(
+  request: IncomingMessage,
+  response: Pick<ServerResponse, 'headersSent'>,
+  streams: boolean,
+): void {
   const { socket } = request;
   if (!hasBody(request)) return;
   let bytesBefore = socket.bytesRead;
@@ -21,11 +25,16 @@ export function watchBody(request: IncomingMessage, streams: boolean): void {
     if (hasProgress) {
       timer.refresh();
     } else {
-      rejectRequest({ code: 'ERR_HTTP_REQUEST_TIMEOUT' }, socket);
-      socket.destroySoon();
+      if (!response.headersSent) rejectRequest({ code: 'ERR_HTTP_REQUEST_TIMEOUT' }, socket);
+      socket.destroy();
     }
   }, bodyTimeoutMs);
-  const stop = () => clearTimeout(timer);
+  const stop = () => {
+    clearTimeout(timer);
+    socket.off('close', stop);
+  };
+  // A request that was answered before its end does not learn that its connection closes.
+  socket.once('close', stop);
   request.once('end', stop);
   request.once('close', stop);
 }

@@ -1,8 +1,10 @@
 /** Request bodies. Their content type is ignored, as in Consul, and errors have Consul's words. */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { z } from 'zod';
 import { ExpectedError } from '../../proto/errors.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
+import type { BudgetedConnection } from '../../proto/listeners/connection-budget.ts';
+import { freeBuffer } from '../../proto/listeners/free-buffer.ts';
 import type { ParsedDefinition } from '../../proto/schema/definitions.ts';
 import { type ApiRequest, noBody } from './request.ts';
 
@@ -10,38 +12,79 @@ import { type ApiRequest, noBody } from './request.ts';
 export const bodyBytesMax = 1024 * 1024;
 /** Checks or tags of one service. Each check is a row in the catalog and has its own timer. */
 const listLengthMax = 2_000;
+/** Memory of a chunk besides its bytes. A client can send chunks of one byte. */
+const chunkOverheadBytes = 256;
 
 export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
 }
 
-/**
- * Rejects with TOO_LARGE, and still reads the rest, so that a client that is sending gets the response. `closes`: the connection is closed
- * after the response, which would reset it; then it rejects only at the end of the body.
- */
+/** The length in the headers: 0 without a body, and infinite for a chunked one. */
+export function announcedBytes(request: IncomingMessage): number {
+  return hasBody(request) ? Number(request.headers['content-length'] ?? Number.POSITIVE_INFINITY) : 0;
+}
+
+/** Throws TOO_LARGE if the headers announce more than `bytesMax`. */
+export function checkAnnouncedBytes(request: IncomingMessage, bytesMax: number): void {
+  const announced = request.headers['content-length'];
+  if (Number(announced) > bytesMax) throw tooLarge(announced!, bytesMax);
+}
+
+/** Rejects with TOO_LARGE or CONNECTION_LOST. The bytes count in the budget of `budgeted` while they arrive. */
 export function readBody(
   request: IncomingMessage,
-  bytesMax = bodyBytesMax,
-  closes = false,
+  bytesMax: number,
+  budgeted?: BudgetedConnection,
 ): Promise<Buffer> | Buffer {
   if (!hasBody(request)) return noBody;
+  // A closed request emits no more events.
+  if (request.destroyed) throw new ExpectedError('CONNECTION_LOST');
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let length = 0;
-    const refuse = () => {
-      const size = request.headers['content-length'] ?? `at least ${length}`;
-      reject(
-        new ExpectedError('TOO_LARGE', `Request body(${size} bytes) too large, max size: ${bytesMax} bytes`),
-      );
+    const finish = (error?: ExpectedError) => {
+      request.off('data', onData).off('end', finish).off('error', onError);
+      if (error === undefined) resolve(Buffer.concat(chunks));
+      else reject(error);
+      budgeted?.hold(-length - chunks.length * chunkOverheadBytes);
+      for (const chunk of chunks) freeBuffer(chunk);
     };
-    request.on('data', (chunk: Buffer) => {
+    const onData = (chunk: Buffer) => {
+      // The parser delivers what it has already read, also after the budget has closed the connection.
+      if (budgeted?.isEvicted) return onError();
       length += chunk.length;
-      if (length <= bytesMax) chunks.push(chunk);
-      else if (!closes && length - chunk.length <= bytesMax) refuse();
-    });
-    request.once('end', () => (length <= bytesMax ? resolve(Buffer.concat(chunks)) : refuse()));
-    request.once('error', () => reject(new ExpectedError('CONNECTION_LOST')));
+      chunks.push(chunk);
+      budgeted?.hold(chunk.length + chunkOverheadBytes);
+      if (length > bytesMax)
+        finish(tooLarge(request.headers['content-length'] ?? `at least ${length}`, bytesMax));
+    };
+    const onError = () => finish(new ExpectedError('CONNECTION_LOST'));
+    request.on('data', onData).on('end', finish).on('error', onError);
   });
+}
+
+/**
+ * Drops the rest of a body that nobody needs, as it arrives. Many clients read the response only after they have sent everything, and
+ * closing the connection before that would reset it.
+ */
+export function discardBody(request: IncomingMessage, response: ServerResponse): void {
+  if (!hasBody(request) || request.readableEnded) return;
+  // A handler that has read the body as a stream may still use its chunks.
+  if (request.listenerCount('data') + request.listenerCount('readable') === 0) request.on('data', freeBuffer);
+  // `read` keeps Node.js from dropping the body itself, which would leave the chunks to the garbage collector.
+  request.resume().read(0);
+  if (request.complete || response.shouldKeepAlive) return;
+  // Node.js calls this method after the last response of a connection.
+  const { socket } = request;
+  socket.destroySoon = () => socket.end();
+  request.once('end', () => {
+    Reflect.deleteProperty(socket, 'destroySoon');
+    if (socket.writableEnded) socket.destroySoon();
+  });
+}
+
+function tooLarge(size: string, bytesMax: number): ExpectedError {
+  return new ExpectedError('TOO_LARGE', `Request body(${size} bytes) too large, max size: ${bytesMax} bytes`);
 }
 
 const decoder = lazyImport(() => import('./decode-body.ts'));

@@ -64,6 +64,8 @@ export interface HttpContext {
   journalLength(): number;
   /** Role, term and indexes of Raft; null on a client agent. */
   raftStatus(): Readonly<Record<string, unknown>> | null;
+  /** Connections that were refused since the start, by the key of their port, such as `dns`. Gossip has its own counters. */
+  refusedConnections(): Readonly<Record<string, number>>;
   /** Number of killed processes that script checks had left behind. */
   orphansKilled(): number;
   /** Addresses from which other members receive our gossip, if they differ from the advertised one. */

@@ -2,7 +2,8 @@
 import type { Server, ServerOptions } from 'node:http';
 import { createServer } from 'node:https';
 import type { Socket } from 'node:net';
-import type { TLSSocket } from 'node:tls';
+import type { ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
+import { freeBuffer } from '../../proto/listeners/free-buffer.ts';
 import type { HttpsCertificates } from '../config/https-certificates.ts';
 
 export interface HttpsOptions {
@@ -13,12 +14,14 @@ export interface HttpsOptions {
 }
 
 const handshakeTimeoutMs = 10_000;
+const tlsHandshakeByte = 0x16;
 const httpRequest =
   'HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\nthis port needs HTTPS: use https:// in the address\n';
 
 export function createHttpsServer(
   options: ServerOptions,
   { certificates, verifyIncoming }: HttpsOptions,
+  budget: ConnectionBudget,
 ): Server {
   let used = certificates();
   const server = createServer({
@@ -28,28 +31,26 @@ export function createHttpsServer(
     rejectUnauthorized: verifyIncoming,
     handshakeTimeout: handshakeTimeoutMs,
   });
-  /** By address. The handshake hides the socket on which a client without TLS can be answered. */
-  const handshakes = new Map<string, Socket>();
-  const end = (socket: Socket) => handshakes.delete(addressOf(socket));
-  // Before the listener of Node.js, which starts the handshake.
-  server.prependListener('connection', (socket: Socket) => {
-    const current = certificates();
-    if (current !== null && current !== used) {
-      used = current;
-      server.setSecureContext(current);
-    }
-    const address = addressOf(socket);
-    handshakes.set(address, socket);
-    socket.once('close', () => handshakes.delete(address));
+  // The listeners of Node.js start the handshake, which has to wait until the budget has room.
+  const startHandshake = server.listeners('connection');
+  server.removeAllListeners('connection');
+  server.on('connection', (socket: Socket) => {
+    const timer = setTimeout(() => socket.destroy(), handshakeTimeoutMs);
+    socket.on('error', () => {}).once('close', () => clearTimeout(timer));
+    socket.once('data', (chunk) => {
+      if (chunk[0] !== tlsHandshakeByte) return void socket.on('data', freeBuffer).end(httpRequest);
+      budget.find(socket)?.queueForTls(chunk, () => {
+        clearTimeout(timer);
+        const current = certificates();
+        if (current !== null && current !== used) {
+          used = current;
+          server.setSecureContext(current);
+        }
+        for (const listener of startHandshake) listener.call(server, socket);
+      });
+    });
   });
-  server.on('secureConnection', end);
-  server.on('tlsClientError', (error: NodeJS.ErrnoException, secured: TLSSocket) => {
-    if (error.code === 'ERR_SSL_HTTP_REQUEST') handshakes.get(addressOf(secured))?.end(httpRequest);
-    end(secured);
-  });
+  // A verified client certificate is a credential.
+  if (verifyIncoming) server.on('secureConnection', (secured) => budget.find(secured)?.release());
   return server;
-}
-
-function addressOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`;
 }

@@ -1,23 +1,25 @@
 /** The rules for every path of the API: access, methods, bodies and errors. Routes contain only what is special about them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import { authenticate, authorize, forClient } from './access/authorize.ts';
-import { deniedReason } from './access/blocked-requests.ts';
+import type { BudgetedConnection, ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
+import {
+  authenticate,
+  authorize,
+  authorizeForAnyName,
+  forClient,
+  hasToken,
+  isTrusted,
+} from './access/authorize.ts';
+import { deniedReason, readMethods } from './access/blocked-requests.ts';
 import { otherSiteReason } from './access/browser-check.ts';
 import { readOnlyReason } from './access/read-only.ts';
 import type { ActiveRequests } from './active-requests.ts';
-import { bodyBytesMax, readBody } from './body.ts';
+import { announcedBytes, bodyBytesMax, checkAnnouncedBytes, discardBody, readBody } from './body.ts';
 import { watchBody } from './body-timeout.ts';
 import { ConnectionBurst } from './connection-burst.ts';
 import { openApiRoutes } from './openapi/routes.ts';
-import {
-  ApiRequest,
-  decodePath,
-  noBody,
-  parseTarget,
-  type RequestParts,
-  type RequestTarget,
-} from './request.ts';
+import { PipelinedRequests, stopParsing } from './pipelining.ts';
+import { ApiRequest, decodePath, parseTarget, type RequestTarget } from './request.ts';
 import { type ApiResponse, empty, type Headers, sendResponse, text } from './response.ts';
 import { type Route, type RouteContext, Router } from './route.ts';
 import { allRoutes } from './routes.ts';
@@ -32,18 +34,29 @@ export interface Restrictions {
   readonly statusPage?: boolean;
 }
 
-/** What the router has found for the decoded path of a request. */
-interface Match {
-  readonly path: string;
-  readonly param: string;
-  readonly methods: ReadonlyMap<string, Route> | undefined;
-  readonly route: Route | undefined;
+/** A request with its connection. */
+interface Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  /** Undefined if the connection has authenticated before. */
+  readonly budgeted: BudgetedConnection | undefined;
+  /** The client has sent `Expect: 100-continue`, and waits for permission to send the body. */
+  readonly expectsContinue: boolean;
 }
+
+/** About the memory of a request that waits, without its headers. */
+const requestBytes = 12 * 1024;
+/** Node.js reads about so much of a body before anybody asks for it. */
+const readAheadBytes = 64 * 1024;
+/** Up to this size, a body is read even if the token may write nothing, so that the refusal can name the service or node, as in Consul. */
+const smallBodyBytesMax = 16 * 1024;
 
 export class RequestHandler {
   readonly burst = new ConnectionBurst();
   readonly #context: RouteContext;
   readonly #active: ActiveRequests;
+  readonly #budget: ConnectionBudget;
+  readonly #pipelined = new PipelinedRequests();
   readonly #router: Router;
   readonly #uploads: Uploads;
   readonly #headers: Headers;
@@ -53,11 +66,13 @@ export class RequestHandler {
   constructor(
     context: RouteContext,
     active: ActiveRequests,
+    budget: ConnectionBudget,
     { readOnly = false, statusPage = false }: Restrictions,
   ) {
     this.#router = new Router(statusPage ? statusListenerRoutes : { ...allRoutes, ...openApiRoutes });
     this.#context = context;
     this.#active = active;
+    this.#budget = budget;
     this.#uploads = new Uploads(context.clock);
     this.#readOnly = readOnly;
     this.#isPublic = statusPage;
@@ -69,59 +84,61 @@ export class RequestHandler {
     };
   }
 
-  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  accept(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void {
+    const { socket } = request;
+    const budgeted = this.#budget.find(socket);
+    const handle = () => void this.#handle({ request, response, budgeted, expectsContinue });
+    if (budgeted === undefined) handle();
+    else {
+      const headerBytes = request.rawHeaders.reduce((sum, part) => sum + part.length, request.url!.length);
+      holdUntilSent(budgeted, response, requestBytes + headerBytes);
+      // A response gets the socket when the responses before it were sent.
+      if (response.socket === null) this.#pipelined.add(request, response, budgeted, handle);
+      else handle();
+    }
+    if (socket.destroyed) stopParsing(socket);
+  }
+
+  async #handle(exchange: Exchange): Promise<void> {
+    const { request, response, budgeted } = exchange;
+    if (request.socket.destroyed) return;
     this.#active.add(response);
     const target = parseTarget(request.url ?? '');
     const send = (result: ApiResponse<unknown>) =>
       sendResponse(request, response, result, this.#headers, target.query.has('pretty'), this.#context.clock);
     try {
-      const result = await this.#run(target, request, response).catch((error: unknown) => {
+      const result = await this.#run(target, exchange).catch((error: unknown) => {
         if (isExpected(error)) return errorResponse(error);
         this.#context.onBug(error, target.rawPath);
         return text(500, 'internal error');
       });
+      discardBody(request, response);
       await send(result).catch((error: unknown) => {
         if (!isExpected(error) || response.headersSent) throw error;
         return send(errorResponse(error));
       });
+      if (budgeted !== undefined && !response.writableFinished)
+        holdUntilSent(budgeted, response, response.writableLength);
     } catch (error) {
       response.destroy();
       this.#context.onBug(error, target.rawPath);
     }
   }
 
-  async #run(
-    target: RequestTarget,
-    request: IncomingMessage,
-    response: ServerResponse,
-  ): Promise<ApiResponse<unknown>> {
-    const { rawPath, query } = target;
+  /** Finds the route. Nothing here reads the body. */
+  async #run(target: RequestTarget, exchange: Exchange): Promise<ApiResponse<unknown>> {
+    const { request, response, budgeted } = exchange;
+    const { rawPath, search, query } = target;
     const path = decodePath(rawPath);
     const { method = '' } = request;
     const { methods, param = '' } = this.#router.find(path) ?? {};
     const route = methods?.get(method);
+    watchBody(request, response, route?.streams ?? false);
     const denied =
       (this.#isPublic ? null : otherSiteReason(request, target, this.#context, route)) ??
       deniedReason(request, path, this.#context.config(), route?.writes) ??
       (this.#readOnly ? readOnlyReason(method, path, query, route) : null);
     if (denied !== null) return text(403, denied);
-    watchBody(request, route?.streams ?? false);
-    const handle = () => this.#readAndServe(target, { path, param, methods, route }, request, response);
-    return route?.queuesUploads
-      ? this.#uploads.run(request, route.bodyBytesMax ?? bodyBytesMax, handle)
-      : handle();
-  }
-
-  async #readAndServe(
-    { rawPath, search, query }: RequestTarget,
-    { path, param, methods, route }: Match,
-    request: IncomingMessage,
-    response: ServerResponse,
-  ): Promise<ApiResponse<unknown>> {
-    const { method } = request;
-    const streams = route?.streams ?? false;
-    const body = streams ? noBody : await readBody(request, route?.bodyBytesMax, !response.shouldKeepAlive);
-    if (this.burst.ended !== null) await this.burst.ended;
     const cleanPath = methods === undefined || route?.cleansPath ? cleaned(rawPath) : rawPath;
     if (cleanPath !== rawPath) return { status: 301, headers: { Location: cleanPath + search } };
     if (methods === undefined) return { status: 404, headers: {} };
@@ -134,23 +151,47 @@ export class RequestHandler {
       throw new ExpectedError('BAD_REQUEST', `Bad request: Invalid query parameter: ${reason}`);
     }
     const makeSignal = () => this.#active.signalOf(response);
-    const stream = streams ? request : null;
-    const parts = { path, param, query, headers: request.headers, body, stream, makeSignal };
-    try {
-      return await this.#serve(route, parts);
-    } finally {
-      // A client that is still uploading reads the response only after it has sent everything.
-      request.resume();
-    }
+    const stream = route.streams ? request : null;
+    const parts = { path, param, query, headers: request.headers, stream, makeSignal };
+    const context = this.#context;
+    if (context.acl === null || route.access === 'anyone')
+      return this.#serve(route, new ApiRequest(parts), context, exchange);
+    const unreadBytes = Math.min(announcedBytes(request), readAheadBytes);
+    budgeted?.hold(unreadBytes);
+    const apiRequest = await authenticate(context, parts).finally(() => budgeted?.hold(-unreadBytes));
+    if (hasToken(apiRequest)) budgeted?.release();
+    authorize(route.access, apiRequest, context);
+    if (announcedBytes(request) > smallBodyBytesMax || exchange.expectsContinue)
+      authorizeForAnyName(route.access, apiRequest);
+    return this.#serve(route, apiRequest, forClient(context, apiRequest), exchange);
   }
 
-  async #serve({ access: needed, handler }: Route, parts: RequestParts): Promise<ApiResponse<unknown>> {
-    const context = this.#context;
-    if (context.acl === null || needed === 'anyone') return handler(new ApiRequest(parts), context);
-    const request = await authenticate(context, parts);
-    authorize(needed, request, context);
-    return handler(request, forClient(context, request));
+  /** Reads the body of a request that is allowed, and runs its handler. */
+  #serve(
+    route: Route,
+    apiRequest: ApiRequest,
+    context: RouteContext,
+    { request, response, budgeted, expectsContinue }: Exchange,
+  ): Promise<ApiResponse<unknown>> {
+    const bytesMax = route.bodyBytesMax ?? bodyBytesMax;
+    const readsBody = !route.streams && !readMethods.has(request.method!);
+    if (readsBody) checkAnnouncedBytes(request, bytesMax);
+    const run = async () => {
+      if (expectsContinue && (readsBody || route.streams)) response.writeContinue();
+      if (readsBody) apiRequest.body = await readBody(request, bytesMax, budgeted);
+      else if (!route.streams) discardBody(request, response);
+      if (isTrusted(route.access, apiRequest)) budgeted?.release();
+      // A handler that streams gets its body at once, because nothing counts the bytes that wait.
+      if (this.burst.ended !== null && !route.streams) await this.burst.ended;
+      return route.handler(apiRequest, context);
+    };
+    return route.queuesUploads ? this.#uploads.run(request, bytesMax, run) : run();
   }
+}
+
+function holdUntilSent(budgeted: BudgetedConnection, response: ServerResponse, bytes: number): void {
+  budgeted.hold(bytes);
+  response.once('finish', () => budgeted.hold(-bytes));
 }
 
 /** As Consul's router: without repeated slashes, also encoded ones. */

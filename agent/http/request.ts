@@ -68,7 +68,8 @@ export class ApiRequest {
   readonly param: string;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
-  readonly body: Buffer;
+  /** Empty until access was granted, because it is read only then. */
+  body: Buffer;
   /** The body of a route with `streams`; `body` is empty then. */
   readonly stream: Readable | null;
   /** Secret of the client's token or of the default token; '' for the anonymous one, undefined while access control is off. */

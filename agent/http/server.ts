@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Endpoint } from '../../proto/host.ts';
+import { ConnectionBudget, type OnRefused, reportTo } from '../../proto/listeners/connection-budget.ts';
 import { openFilesMax } from '../../proto/open-files.ts';
 import { KeyWrites } from '../../proto/slices/key-writes.ts';
 import { TableReader } from '../reads/table-reader.ts';
@@ -22,6 +23,11 @@ const headerBytesMax = 16 * 1024;
 /** File descriptors that remain for checks and files when the HTTP API and server RPC, which may take 40 %, are both at their limits. */
 const reservedFiles = Math.min(1_024, openFilesMax() * 0.2);
 const connectionsMax = Math.min(32_768, Math.floor(openFilesMax() * 0.6 - reservedFiles));
+/** Further headers of a request are ignored. Each takes more memory than its bytes. */
+const headersMax = 100;
+/** For the connections of one listener that have not authenticated. 1,152 of them may come from one address, such as a reverse proxy. */
+const unauthenticatedMax = Math.min(1_536, connectionsMax / 2);
+const unauthenticatedBytesMax = 16 * 1024 * 1024;
 /** For the headers of a request; `body-timeout.ts` limits the time for its body. */
 const headersTimeoutMs = 15_000;
 const keepAliveTimeoutMs = 120_000;
@@ -38,13 +44,15 @@ export interface RunningHttp {
 export interface ListenerOptions extends Restrictions {
   /** Default: HTTP without TLS. */
   readonly https?: HttpsOptions;
+  /** Gets the connections that were closed because of a limit. */
+  readonly onRefused?: OnRefused;
 }
 
 /** Rejects with the error of Node.js (`EADDRINUSE`, `EADDRNOTAVAIL` …) when it cannot listen on the address. */
 export async function startHttp(
   httpContext: HttpContext,
   { host, port }: Endpoint,
-  { https, ...restrictions }: ListenerOptions = {},
+  { https, onRefused = () => {}, ...restrictions }: ListenerOptions = {},
 ): Promise<RunningHttp> {
   const { rpc, clock } = httpContext;
   const context = {
@@ -62,21 +70,31 @@ export async function startHttp(
     // Off: it would cut off the upload of a large snapshot.
     requestTimeout: 0,
   };
+  const report = reportTo(onRefused, `the HTTP port ${port}`);
+  const budget = new ConnectionBudget(() => {
+    // An operator who allows more connections from one address also gets room for them to arrive at once.
+    const configured = Math.ceil(context.config().httpConnectionsPerClientMax / 0.75);
+    return { connectionsMax: Math.max(unauthenticatedMax, configured), bytesMax: unauthenticatedBytesMax };
+  }, report);
   // Most agents have no HTTPS, and need no memory for it.
   const server =
     https === undefined
       ? createServer(options)
-      : (await import('./https.ts')).createHttpsServer(options, https);
+      : (await import('./https.ts')).createHttpsServer(options, https, budget);
   server.maxConnections = connectionsMax;
-  limitConnections(server, () => context.config());
+  server.maxHeadersCount = headersMax;
+  limitConnections(server, () => context.config(), report);
+  server.prependListener('connection', (socket: Socket) => budget.add(socket));
   const active = new ActiveRequests();
-  const handler = new RequestHandler(context, active, restrictions);
+  const handler = new RequestHandler(context, active, budget, restrictions);
   server.on('connection', () => handler.burst.accepted());
-  server.on('request', (request, response) => void handler.handle(request, response));
+  server.on('request', (request, response) => handler.accept(request, response, false));
+  // Without this listener, Node.js would invite the body of every request.
+  server.on('checkContinue', (request, response) => handler.accept(request, response, true));
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => rejectRequest(error, socket as Socket));
   const endWebSockets = restrictions.statusPage
     ? () => {}
-    : acceptWebSockets(server, context, restrictions.readOnly);
+    : acceptWebSockets(server, context, budget, restrictions.readOnly);
   server.listen({ host, port });
   await once(server, 'listening');
   return {
@@ -87,6 +105,7 @@ export async function startHttp(
       endWebSockets();
       await Promise.race([active.stop(), pause(drainMs, undefined, { ref: false })]);
       server.closeAllConnections();
+      budget.closeAll();
       await closed;
     },
   };

@@ -2,6 +2,7 @@
  * do not load server code. */
 
 import type { Clock, Disk, Endpoint, Random } from '../../proto/host.ts';
+import type { OnRefused } from '../../proto/listeners/connection-budget.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Handlers, StreamNetwork } from '../../proto/rpc/client.ts';
 import type { Rpc } from '../../proto/rpc.ts';
@@ -20,6 +21,8 @@ export interface ServerContext {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
+  /** Gets the connections that the RPC port refuses. */
+  readonly onRefused: OnRefused;
   readonly network: StreamNetwork;
   /** See `AgentHost`. */
   defer(run: () => void): void;

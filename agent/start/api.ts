@@ -108,11 +108,12 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     stop: () => onEnd(null),
     httpsCertificates: host.httpsCertificates,
     followLog: logger.follow,
+    refusedConnections: () => context.refusals.totals(),
   };
 }
 
 async function startHttpServers(
-  { config, host, logger, running }: AgentContext,
+  { config, host, logger, running, refusals }: AgentContext,
   context: HttpContext,
   apiPorts: Set<number>,
 ): Promise<void> {
@@ -125,9 +126,10 @@ async function startHttpServers(
     how: ListenerOptions,
   ) => {
     if (port === -1) return;
+    const onRefused = refusals.onPort(key.replace('ports.', ''));
     for (const listenHost of hosts) {
       const at = { host: listenHost, port };
-      const http = await host.startHttp(context, at, how).catch((error: unknown) => {
+      const http = await host.startHttp(context, at, { ...how, onRefused }).catch((error: unknown) => {
         throw listenError(what, key, at, error);
       });
       running.onStop(() => http.stop());
@@ -158,13 +160,13 @@ function pageUrl(
 }
 
 async function startDnsServers(
-  { config, host, running }: AgentContext,
+  { config, host, running, refusals }: AgentContext,
   context: Parameters<AgentHost['startDns']>[0],
 ): Promise<void> {
   if (config.ports.dns === -1) return;
   for (const dnsHost of config.dnsHosts) {
     const at = { host: dnsHost, port: config.ports.dns };
-    const dns = await host.startDns(context, at).catch((error: unknown) => {
+    const dns = await host.startDns(context, at, refusals.onPort('dns')).catch((error: unknown) => {
       throw listenError('DNS', 'ports.dns', at, error);
     });
     running.onStop(() => dns.stop());

@@ -119,6 +119,7 @@ export async function startCluster(
     onServerAsked: (address) => {
       askingServers = [...new Set([address, ...askingServers])].slice(0, askingServersMax);
     },
+    onRefused: context.refusals.onPort('server'),
     onHalt: onEnd,
   });
   if (listening !== undefined) running.onStop(() => listening.stop());

@@ -16,6 +16,7 @@ import type { startHttp } from '../http/server.ts';
 import type { AgentLogger } from '../logger.ts';
 import type { StartServer } from '../server-client/embedded-server.ts';
 import { agentIdentity } from '../sync/agent-identity.ts';
+import { Refusals } from './refusals.ts';
 import { RunningParts } from './running-parts.ts';
 
 /** The host as the agent uses it. */
@@ -60,16 +61,21 @@ export interface AgentContext extends AgentOptions {
   readonly current: CurrentConfig;
   readonly identity: AgentIdentity;
   readonly running: RunningParts;
+  readonly refusals: Refusals;
   readonly onBug: (error: unknown, where: string) => void;
 }
 
 export function agentContext(options: AgentOptions): AgentContext {
   const { config, folder, logger } = options;
+  const running = new RunningParts(options);
+  const refusals = new Refusals(options.host.clock, logger);
+  running.onStop(() => refusals.stop());
   return {
     ...options,
+    refusals,
     current: new CurrentConfig(config),
     identity: agentIdentity(config, folder.meta.nodeId),
-    running: new RunningParts(options),
+    running,
     onBug: (error, where) => {
       const stack = error instanceof Error ? error.stack : undefined;
       logger.error(`internal error in ${where}: ${messageOf(error)}`, { stack });

@@ -115,8 +115,10 @@ export function sendMessage(stream: ByteStream, message: object): void {
 /** The next message; undefined if it is not JSON. Rejects with CONNECTION_LOST, or with TOO_LARGE and then closes the stream. */
 export function readMessage(stream: ByteStream): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const chunks: Uint8Array[] = [];
+    // One buffer, because a list of chunks of one byte each would take a hundred times the memory.
+    const line = Buffer.alloc(lineBytesMax);
     let bytes = 0;
+    let isComplete = false;
     stream.receive({
       onData(chunk) {
         bytes += chunk.length;
@@ -125,9 +127,10 @@ export function readMessage(stream: ByteStream): Promise<unknown> {
           return stream.destroy();
         }
         // The other side waits after each message. Only the first end of a line causes work.
-        if (chunks.at(-1)?.includes(0x0a)) return;
-        chunks.push(chunk);
-        if (chunk.includes(0x0a)) resolve(tryParseJson(Buffer.concat(chunks)));
+        if (isComplete) return;
+        line.set(chunk, bytes - chunk.length);
+        isComplete = chunk.includes(0x0a);
+        if (isComplete) resolve(tryParseJson(line.subarray(0, bytes)));
       },
       onDrain() {},
       onClose: (error) => reject(new ExpectedError('CONNECTION_LOST', error?.message ?? 'connection closed')),

@@ -5,14 +5,17 @@
  *
  * Version 0 pads the plaintext to a multiple of 16 bytes.
  */
-import { createCipheriv, createDecipheriv } from 'node:crypto';
+import { createCipheriv, createDecipheriv, type DecipherGCM } from 'node:crypto';
 import { assert } from '../assert.ts';
+import { freeBuffer } from '../listeners/free-buffer.ts';
 import { DecodeError } from './decode-error.ts';
 
 export const nonceBytes = 12;
 const tagBytes = 16;
 const headBytes = 1 + nonceBytes;
 const blockBytes = 16;
+/** A longer message is first verified in pieces of this size, so that one with a wrong key needs no memory for its plaintext. */
+const pieceBytes = 64 * 1024;
 
 export type SealVersion = 0 | 1;
 
@@ -73,18 +76,32 @@ export function open(sealed: Uint8Array, keys: readonly Uint8Array[], aad: Uint8
 }
 
 function openWith(key: Uint8Array, sealed: Uint8Array, aad: Uint8Array): Uint8Array | undefined {
+  const ciphertext = sealed.subarray(headBytes, sealed.length - tagBytes);
+  if (ciphertext.length > pieceBytes) {
+    const trial = decipherOf(key, sealed, aad);
+    for (let start = 0; start < ciphertext.length; start += pieceBytes)
+      freeBuffer(trial.update(ciphertext.subarray(start, start + pieceBytes)));
+    if (!isAuthentic(trial)) return undefined;
+  }
+  const decipher = decipherOf(key, sealed, aad);
+  const plaintext = decipher.update(ciphertext);
+  if (!isAuthentic(decipher)) return undefined;
+  return new Uint8Array(plaintext.buffer, plaintext.byteOffset, plaintext.length);
+}
+
+function decipherOf(key: Uint8Array, sealed: Uint8Array, aad: Uint8Array): DecipherGCM {
   const nonce = sealed.subarray(1, headBytes);
-  const tagStart = sealed.length - tagBytes;
   const decipher = createDecipheriv(cipherOf(key), key, nonce, { authTagLength: tagBytes });
-  decipher.setAAD(aad);
-  decipher.setAuthTag(sealed.subarray(tagStart));
-  const plaintext = decipher.update(sealed.subarray(headBytes, tagStart));
+  return decipher.setAAD(aad).setAuthTag(sealed.subarray(sealed.length - tagBytes));
+}
+
+function isAuthentic(decipher: DecipherGCM): boolean {
   try {
     decipher.final();
+    return true;
   } catch {
-    return undefined;
+    return false;
   }
-  return new Uint8Array(plaintext.buffer, plaintext.byteOffset, plaintext.length);
 }
 
 function padded(plaintext: Uint8Array): Uint8Array {

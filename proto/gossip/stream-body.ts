@@ -87,7 +87,7 @@ export class BodyReader {
     this.#scanner ??= new ValueScanner(this.#position, structBytesMax);
     const end = this.#scanner.scan(bytes);
     if (end < 0) return undefined;
-    const struct = bytes.subarray(this.#position, end);
+    const struct = copyOf(bytes, this.#position, end);
     this.#position = end;
     this.#scanner = undefined;
     return struct;
@@ -96,6 +96,11 @@ export class BodyReader {
   #raw(bytes: Uint8Array, length: number): Uint8Array | undefined {
     if (length > this.#limits.userBytesMax) throw new DecodeError('too-large');
     const end = this.#position + length;
-    return bytes.length < end ? undefined : bytes.subarray(this.#position, end);
+    return bytes.length < end ? undefined : copyOf(bytes, this.#position, end);
   }
+}
+
+/** The message must outlive the buffer of the stream. */
+function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  return new Uint8Array(bytes.subarray(start, end));
 }

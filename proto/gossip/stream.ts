@@ -8,6 +8,7 @@
 import { assert } from '../assert.ts';
 import { DecodeError, type DecodeErrorReason } from './decode-error.ts';
 import { open, type Seal, seal, sealedLength } from './encryption.ts';
+import { GrowingBuffer } from './growing-buffer.ts';
 import { skipLabel, withLabel } from './label.ts';
 import { encodeStreamMessage, messageType } from './memberlist-codec.ts';
 import type { Err, StreamMessage } from './messages.ts';
@@ -64,8 +65,8 @@ export class StreamDecoder {
   readonly #sender: StreamSide;
   readonly #options: DecryptOptions;
   readonly #limits: StreamLimits;
-  /** The first `#length` bytes were received. Its size never depends on lengths in the message. */
-  #buffer = new Uint8Array(0);
+  /** Its size never depends on lengths in the message. */
+  readonly #buffer: GrowingBuffer;
   #length = 0;
   /** Start of the message behind the client's label; -1 while the label is incomplete. */
   #start: number;
@@ -78,6 +79,7 @@ export class StreamDecoder {
     this.#sender = sender;
     this.#options = options;
     this.#limits = limits;
+    this.#buffer = new GrowingBuffer(limits.bytesMax);
     this.#body = new BodyReader(limits);
     this.#start = sender === 'client' ? -1 : 0;
   }
@@ -85,34 +87,22 @@ export class StreamDecoder {
   push(chunk: Uint8Array): StreamProgress {
     if (this.#progress.state !== 'incomplete') return this.#progress;
     try {
-      this.#append(chunk);
-      this.#progress = this.#read(this.#buffer.subarray(0, this.#length));
+      this.#length += chunk.length;
+      if (this.#length > this.#limits.bytesMax) throw new DecodeError('too-large');
+      this.#progress = this.#read(this.#buffer.append(chunk));
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       this.#progress = { state: 'invalid', reason: error.reason };
     }
-    if (this.#progress.state !== 'incomplete') this.#buffer = new Uint8Array(0);
+    if (this.#progress.state !== 'incomplete') this.#buffer.clear();
     return this.#progress;
   }
 
-  /** The other side has closed the connection. Undefined when that is no error: the message is complete, or nothing was sent. */
+  /** Frees the memory when the connection has closed. Undefined when that is no error: the message is complete, or nothing was sent. */
   end(): DecodeErrorReason | undefined {
+    this.#buffer.clear();
     if (this.#progress.state === 'invalid') return this.#progress.reason;
     return this.#progress.state === 'complete' || this.#length === 0 ? undefined : 'truncated';
-  }
-
-  #append(chunk: Uint8Array): void {
-    const needed = this.#length + chunk.length;
-    if (needed > this.#limits.bytesMax) throw new DecodeError('too-large');
-    if (needed > this.#buffer.length) {
-      const grown = new Uint8Array(
-        Math.max(needed, Math.min(this.#buffer.length * 2, this.#limits.bytesMax)),
-      );
-      grown.set(this.#buffer.subarray(0, this.#length));
-      this.#buffer = grown;
-    }
-    this.#buffer.set(chunk, this.#length);
-    this.#length = needed;
   }
 
   #read(bytes: Uint8Array): StreamProgress {

@@ -3,6 +3,7 @@
  * `tls.ts`); tests and the simulator use memory.
  */
 import type { Endpoint } from '../host.ts';
+import type { BudgetedConnection } from '../listeners/connection-budget.ts';
 import type { HandshakeError } from './handshake/handshake-error.ts';
 
 export interface ByteStreamEvents {
@@ -28,6 +29,8 @@ export interface PeerCertificate {
 
 export interface ByteStream {
   readonly remote: Endpoint;
+  /** Of an accepted stream: its place in the budget of the listener, until the caller has authenticated. */
+  readonly budgeted?: Pick<BudgetedConnection, 'release' | 'isEvicted'> | undefined;
   /** Written bytes that were not passed to the kernel yet. */
   readonly bufferedBytes: number;
   /** False if the current TLS settings require a server's certificate from servers, and the other side showed none. Default: true. */
@@ -47,11 +50,11 @@ export interface ByteStream {
 export interface StreamServer {
   /** The actual address, also when port 0 was requested. */
   readonly address: Endpoint;
-  /** Stops accepting. Accepted streams stay open. */
+  /** Stops accepting, and closes the streams that have not authenticated. The others stay open. */
   close(): Promise<void>;
 }
 
-/** Called for connections that failed before they became a stream. */
+/** Called for connections that failed before they became a stream, and for those that the budget of the listener has closed. */
 export type OnRejected = (remote: Endpoint, error: HandshakeError) => void;
 
 export interface StreamNetwork {

@@ -2,14 +2,17 @@
 import net from 'node:net';
 import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
+import { type BudgetedConnection, ConnectionBudget } from '../listeners/connection-budget.ts';
 import { openFilesMax } from '../open-files.ts';
 import type {
   ByteStream,
   ByteStreamEvents,
+  OnRejected,
   PeerCertificate,
   StreamNetwork,
   StreamServer,
 } from './byte-stream.ts';
+import { HandshakeError } from './handshake/handshake-error.ts';
 
 /** Time for the other side to close after this side did. */
 const lingerMs = 1_000;
@@ -18,8 +21,8 @@ export const tcp: StreamNetwork = {
   async dial(to, signal) {
     return new SocketStream(await dialTcp(to, signal));
   },
-  listen(at, onStream) {
-    return listenTcp(at, (socket) => onStream(new SocketStream(socket)));
+  listen(at, onStream, onRejected = () => {}) {
+    return listenTcp(at, (socket, budgeted) => onStream(new SocketStream(socket, budgeted)), onRejected);
   },
 };
 
@@ -46,10 +49,18 @@ export function dialTcp(to: Endpoint, signal?: AbortSignal): Promise<net.Socket>
 
 /** The HTTP API, checks and files also need file descriptors. */
 const connectionsMax = Math.floor(openFilesMax() * 0.4);
+/** For callers that have not finished the handshake. After a restart of a server, all its agents reconnect at once. */
+const limits = { connectionsMax: Math.min(1_024, connectionsMax / 2), bytesMax: 16 * 1024 * 1024 };
 
-export function listenTcp(at: Endpoint, onSocket: (socket: net.Socket) => void): Promise<StreamServer> {
+export type OnSocket = (socket: net.Socket, budgeted: BudgetedConnection) => void;
+
+export function listenTcp(at: Endpoint, onSocket: OnSocket, onRejected: OnRejected): Promise<StreamServer> {
+  const budget = new ConnectionBudget(
+    () => limits,
+    (remote, reason) => onRejected(remote, new HandshakeError('too_many_connections', 'BUSY', reason)),
+  );
   return new Promise((resolve, reject) => {
-    const server = net.createServer({ noDelay: true }, onSocket);
+    const server = net.createServer({ noDelay: true }, (socket) => onSocket(socket, budget.add(socket)));
     server.maxConnections = connectionsMax;
     server.once('error', reject);
     server.listen({ host: at.host, port: at.port }, () => {
@@ -60,7 +71,11 @@ export function listenTcp(at: Endpoint, onSocket: (socket: net.Socket) => void):
       resolve({
         address: { host: address, port },
         // Resolves when all accepted sockets are closed. Their owner closes them.
-        close: () => new Promise((closed) => server.close(() => closed())),
+        close: () =>
+          new Promise((closed) => {
+            server.close(() => closed());
+            budget.closeAll();
+          }),
       });
     });
   });
@@ -69,6 +84,7 @@ export function listenTcp(at: Endpoint, onSocket: (socket: net.Socket) => void):
 /** A connected socket as a byte stream. A close before `receive` is reported afterwards. */
 export class SocketStream implements ByteStream {
   readonly remote: Endpoint;
+  readonly budgeted: BudgetedConnection | undefined;
   readonly mayBeServer: () => boolean;
   readonly certificate: () => PeerCertificate | null;
   readonly #socket: net.Socket;
@@ -78,9 +94,11 @@ export class SocketStream implements ByteStream {
 
   constructor(
     socket: net.Socket,
+    budgeted?: BudgetedConnection,
     mayBeServer = () => true,
     certificate = (): PeerCertificate | null => null,
   ) {
+    this.budgeted = budgeted;
     this.certificate = certificate;
     this.mayBeServer = mayBeServer;
     this.#socket = socket;

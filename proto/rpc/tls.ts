@@ -10,9 +10,10 @@ import tls from 'node:tls';
 import { enrollmentByte } from '../enrollment/exchange.ts';
 import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
+import { type BudgetedConnection, connectionKey } from '../listeners/connection-budget.ts';
 import type { ByteStream, OnRejected, PeerCertificate, StreamNetwork } from './byte-stream.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
-import { dialTcp, listenTcp, SocketStream } from './tcp.ts';
+import { dialTcp, listenTcp, type OnSocket, SocketStream } from './tcp.ts';
 
 /** First byte of a TLS handshake; plain RPC starts with `R`. */
 const tlsHandshakeByte = 0x16;
@@ -92,7 +93,11 @@ function versionsOf({ minVersion, ciphers }: TlsMaterial): tls.SecureContextOpti
 
 /** `material` returns null for plain TCP in both directions. */
 export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
-  const streamOf = (socket: net.Socket, direction: 'incoming' | 'outgoing'): ByteStream => {
+  const streamOf = (
+    socket: net.Socket,
+    direction: 'incoming' | 'outgoing',
+    budgeted?: BudgetedConnection,
+  ): ByteStream => {
     const isVerified = hasServerCertificate(socket, material());
     const mayBeServer = () => {
       const rules = material();
@@ -100,7 +105,7 @@ export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
       // While a cluster moves to TLS, other servers still call without a certificate.
       return !(direction === 'incoming' ? rules.verifyIncoming : rules.verifyOutgoing);
     };
-    return new SocketStream(socket, mayBeServer, certificateOf(socket, isVerified));
+    return new SocketStream(socket, budgeted, mayBeServer, certificateOf(socket, isVerified));
   };
   return {
     async dial(to, signal) {
@@ -110,17 +115,18 @@ export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
       return streamOf(await secure(socket, to, rules, signal), 'outgoing');
     },
     listen(at, onStream, onRejected = () => {}, onEnrollment) {
-      const onSocket = (socket: net.Socket) => onStream(streamOf(socket, 'incoming'));
-      const onEnrollmentSocket = (socket: net.Socket) => {
+      const onSocket: OnSocket = (socket, budgeted) => onStream(streamOf(socket, 'incoming', budgeted));
+      const onEnrollmentSocket: OnSocket = (socket, budgeted) => {
         const certificate = certificateOf(socket, hasServerCertificate(socket, material()));
-        onEnrollment?.(new SocketStream(socket, () => false, certificate));
+        onEnrollment?.(new SocketStream(socket, budgeted, () => false, certificate));
       };
       const listener = new TlsListener(onSocket, onRejected, onEnrollment && onEnrollmentSocket);
-      return listenTcp(at, (socket) => {
+      const accept: OnSocket = (socket, budgeted) => {
         const rules = material();
-        if (rules === null) onSocket(socket);
-        else listener.accept(socket, rules);
-      });
+        if (rules === null) onSocket(socket, budgeted);
+        else listener.accept(socket, budgeted, rules);
+      };
+      return listenTcp(at, accept, onRejected);
     },
   };
 }
@@ -158,7 +164,26 @@ function secure(
   });
 }
 
-type OnSocket = (socket: net.Socket) => void;
+/** An accepted connection that is not a stream yet. */
+interface Pending {
+  readonly budgeted: BudgetedConnection;
+  /** Closes the connection, and reports the first failure. */
+  reject(failure: Failure): void;
+}
+
+type Failure = ConstructorParameters<typeof HandshakeError>;
+
+const closedWithoutData: Failure = [
+  'incomplete',
+  'CONNECTION_LOST',
+  'the connection was closed before any data arrived',
+];
+const closedDuringTls: Failure = [
+  'tls',
+  'PROTOCOL',
+  'TLS: the connection was closed during the handshake; the caller may have the certificates of another cluster',
+];
+const timedOut: Failure = ['timeout', 'TIMEOUT', `no handshake within ${handshakeTimeoutMs / 1000} s`];
 
 /** Distinguishes TLS from plain RPC by the first byte of each connection. */
 class TlsListener {
@@ -167,6 +192,8 @@ class TlsListener {
   readonly #onEnrollment: OnSocket | undefined;
   /** The TLS servers for the current rules. They do not listen themselves; they get the accepted sockets. */
   #tls: { readonly rules: TlsMaterial; rpc?: tls.Server; enrollment?: tls.Server } | undefined;
+  /** By `connectionKey`, because the events of a TLS server do not name the accepted socket. */
+  readonly #pending = new Map<string, Pending>();
 
   constructor(onSocket: OnSocket, onRejected: OnRejected, onEnrollment: OnSocket | undefined) {
     this.#onEnrollment = onEnrollment;
@@ -174,45 +201,48 @@ class TlsListener {
     this.#onRejected = onRejected;
   }
 
-  accept(socket: net.Socket, rules: TlsMaterial): void {
-    const remote = remoteOf(socket);
-    const reject = (error: HandshakeError) => {
-      socket.removeAllListeners();
-      socket.on('error', () => {});
+  accept(socket: net.Socket, budgeted: BudgetedConnection, rules: TlsMaterial): void {
+    // A closed socket no longer has its addresses.
+    const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+    const key = connectionKey(socket);
+    let whenClosed = closedWithoutData;
+    const reject = (failure: Failure) => {
+      if (this.#pending.get(key)?.budgeted !== budgeted) return;
+      this.#pending.delete(key);
       socket.destroy();
-      this.#onRejected(remote, error);
+      if (!budgeted.isEvicted) this.#onRejected(remote, new HandshakeError(...failure));
     };
-    socket.setTimeout(handshakeTimeoutMs, () => {
-      reject(
-        new HandshakeError('timeout', 'TIMEOUT', `received no data within ${handshakeTimeoutMs / 1000} s`),
-      );
-    });
+    this.#pending.set(key, { budgeted, reject });
+    const timer = setTimeout(reject, handshakeTimeoutMs, timedOut);
+    const startTls = (received: Buffer, server: tls.Server) => {
+      whenClosed = closedDuringTls;
+      budgeted.queueForTls(received, () => {
+        clearTimeout(timer);
+        server.emit('connection', socket);
+      });
+    };
     socket.on('error', () => {});
-    socket.once('close', () =>
-      reject(
-        new HandshakeError(
-          'incomplete',
-          'CONNECTION_LOST',
-          'the connection was closed before any data arrived',
-        ),
-      ),
-    );
+    socket.once('close', () => {
+      clearTimeout(timer);
+      reject(whenClosed);
+    });
     socket.once('data', (chunk) => {
-      socket.setTimeout(0);
-      socket.removeAllListeners();
-      socket.pause();
       const isEnrollment = chunk[0] === enrollmentByte;
-      socket.unshift(isEnrollment ? chunk.subarray(1) : chunk);
       if (this.#tls?.rules !== rules) this.#tls = { rules };
       if (chunk[0] === tlsHandshakeByte) {
         this.#tls.rpc ??= this.#createServer(rules, rules.verifyIncoming, this.#onSocket);
-        this.#tls.rpc.emit('connection', socket);
+        startTls(chunk, this.#tls.rpc);
       } else if (isEnrollment && this.#onEnrollment !== undefined) {
         this.#tls.enrollment ??= this.#createServer(rules, false, this.#onEnrollment);
-        this.#tls.enrollment.emit('connection', socket);
-      } else if (isEnrollment) reject(new HandshakeError('tls', 'PROTOCOL', 'this server enrolls no hosts'));
-      else if (!rules.verifyIncoming) this.#onSocket(socket);
-      else reject(new HandshakeError('tls', 'PROTOCOL', 'received plain RPC, but TLS is required'));
+        startTls(chunk.subarray(1), this.#tls.enrollment);
+      } else if (isEnrollment) reject(['tls', 'PROTOCOL', 'this server enrolls no hosts']);
+      else if (rules.verifyIncoming) reject(['tls', 'PROTOCOL', 'received plain RPC, but TLS is required']);
+      else {
+        clearTimeout(timer);
+        this.#pending.delete(key);
+        socket.pause().unshift(chunk);
+        this.#onSocket(socket, budgeted);
+      }
     });
   }
 
@@ -226,16 +256,18 @@ class TlsListener {
       rejectUnauthorized,
       handshakeTimeout: handshakeTimeoutMs,
     });
-    server.on('secureConnection', onSocket);
+    server.on('secureConnection', (secured) => {
+      const key = connectionKey(secured);
+      const pending = this.#pending.get(key);
+      this.#pending.delete(key);
+      if (pending === undefined) secured.destroy();
+      else onSocket(secured, pending.budgeted);
+    });
     server.on('tlsClientError', (error, secured) => {
-      this.#onRejected(remoteOf(secured), new HandshakeError('tls', 'PROTOCOL', `TLS: ${error.message}`));
+      this.#pending.get(connectionKey(secured))?.reject(['tls', 'PROTOCOL', `TLS: ${error.message.trim()}`]);
       // Node.js leaves the socket open after a handshake timeout.
       secured.destroy();
     });
     return server;
   }
-}
-
-function remoteOf(socket: net.Socket): Endpoint {
-  return { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
 }

@@ -11,13 +11,14 @@ import {
 } from '../../proto/enrollment/exchange.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
+import { sourceOf } from '../../proto/listeners/connection-budget.ts';
+import { RefusalLog } from '../../proto/listeners/refusal-log.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import { enrollmentRequest, rejoinRequest } from '../../proto/schema/rpc/enrollment.ts';
 import { refusalOf } from '../fsm/enrollment-rules.ts';
 import type { Authority } from './authority.ts';
-import { Refusals } from './refusals.ts';
 import { answerRejoin, otherServers, type RejoinPorts, runningMember } from './rejoin.ts';
 
 export interface EnrollmentSessionsPorts extends RejoinPorts {
@@ -27,27 +28,29 @@ export interface EnrollmentSessionsPorts extends RejoinPorts {
   onBug(error: unknown, where: string): void;
 }
 
-/** Further connections are closed at once; `rollcall enroll` tries again. */
-export const sessionsMax = 256;
-export const sessionsPerAddressMax = 16;
+/** In a minute. Further refusals are neither logged one by one nor sent to the leader. */
+export const refusalsPerAddressMax = 5;
+export const refusalsMax = 50;
 const requestTimeoutMs = 5_000;
 
 export class EnrollmentSessions {
   readonly #ports: EnrollmentSessionsPorts;
   readonly #open = new Set<ByteStream>();
-  readonly #refusals: Refusals;
+  readonly #refusals: RefusalLog;
   #isStopped = false;
 
   constructor(ports: EnrollmentSessionsPorts) {
     this.#ports = ports;
-    this.#refusals = new Refusals(ports.clock, ports.logger);
+    this.#refusals = new RefusalLog(ports.clock, ports.logger, {
+      what: 'enrollments',
+      linesPerSourceMax: refusalsPerAddressMax,
+      linesMax: refusalsMax,
+    });
   }
 
-  /** Never rejects. */
+  /** Never rejects. The stream stays in the budget of the RPC port, which limits their number. */
   async accept(stream: ByteStream): Promise<void> {
-    const fromThere = [...this.#open].filter(({ remote }) => remote.host === stream.remote.host);
-    if (this.#isStopped || this.#open.size >= sessionsMax || fromThere.length >= sessionsPerAddressMax)
-      return stream.destroy();
+    if (this.#isStopped) return stream.destroy();
     const { authority, clock } = this.#ports;
     this.#open.add(stream);
     const timer = clock.after(requestTimeoutMs, () => stream.destroy());
@@ -86,7 +89,7 @@ export class EnrollmentSessions {
    */
   async #decide(params: ParamsOf<'enrollment.enroll'>, address: string): Promise<Refusal | null> {
     const { state, clock, rpc } = this.#ports;
-    const known = this.#refusals.isOverLimit(address) ? state() : null;
+    const known = this.#refusals.isOverLimit(sourceOf(address)) ? state() : null;
     const refusal = known && refusalOf(known, params, clock.wallMs());
     if (refusal?.outcome === 'refused') return refusal;
     return (await rpc().call('enrollment.enroll', params)).refusal;
@@ -98,7 +101,7 @@ export class EnrollmentSessions {
     const answer = await answerRejoin(this.#ports, request, shown);
     if (answer.outcome === 'removed' && !this.#isStopped) {
       const text = `${shown!.enrolledAs} (${remote.host}): it asked for the gossip key, but was removed from the cluster`;
-      this.#refusals.add(remote.host, text);
+      this.#refusals.add(sourceOf(remote.host), `did not enroll ${text}`);
     }
     return answer;
   }
@@ -128,7 +131,7 @@ export class EnrollmentSessions {
       const params = { host, joinSecretHash: hashSecret(request.secret), clusterId: request.clusterId };
       const refusal = await this.#decide(params, stream.remote.host);
       if (refusal?.outcome === 'refused' && !this.#isStopped)
-        this.#refusals.add(stream.remote.host, `${who}: ${refusal.message}`);
+        this.#refusals.add(sourceOf(stream.remote.host), `did not enroll ${who}: ${refusal.message}`);
       if (refusal !== null) return refusal;
     } catch (error) {
       if (!isExpected(error)) throw error;

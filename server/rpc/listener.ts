@@ -1,6 +1,6 @@
 /**
  * RPC server: accepts streams, performs the handshakes and keeps the connections. Rejected connections are counted by reason
- * and logged. A caller without a completed handshake uses little memory, for a few seconds at most.
+ * and logged. Until its handshake is complete, a caller counts in the budget of the port (`proto/rpc/tcp.ts`).
  */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
@@ -16,8 +16,6 @@ import {
 
 /** Every agent of a large cluster has one connection. */
 export const connectionsMax = 16_384;
-/** Maximum number of running handshakes. After a restart of a server all its agents reconnect at once. */
-export const handshakesMax = 1_024;
 
 export interface RejectedConnection {
   readonly remote: Endpoint;
@@ -93,20 +91,20 @@ export class RpcListener {
   }
 
   async #accept(stream: ByteStream): Promise<void> {
-    const full =
-      this.#handshakes.size >= handshakesMax ||
-      this.#connections.size + this.#handshakes.size >= connectionsMax;
-    if (full) {
+    if (this.#connections.size >= connectionsMax) {
       this.#reject(stream);
       return;
     }
     this.#handshakes.add(stream);
     try {
       const result = await handshake(stream, 'listener', this.#host);
+      stream.budgeted?.release();
       const connection = new RpcConnection(stream, 'listener', result, this.#host);
       this.#add(connection);
     } catch (error) {
-      this.#countRejected(stream.remote, error);
+      // The budget reports the connections that it closes.
+      if (!(stream.budgeted?.isEvicted && error instanceof HandshakeError))
+        this.#countRejected(stream.remote, error);
     } finally {
       this.#handshakes.delete(stream);
     }

@@ -1,7 +1,7 @@
 /** The RPC listener of a server, and its connections to the other servers. */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
+import { type OnRefused, sourceOf } from '../../proto/listeners/connection-budget.ts';
 import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../proto/rpc/client.ts';
 import type { RpcPeer } from '../../proto/rpc.ts';
 import { formatAddress } from '../../proto/text/address.ts';
@@ -15,7 +15,7 @@ const drainMs = 500;
 
 export interface RpcTransportOptions
   extends Pick<RpcHost, 'clock' | 'random' | 'network' | 'keys' | 'onBug' | 'checkCertificate'> {
-  readonly logger: Logger;
+  readonly onRefused: OnRefused;
   readonly bind: Endpoint;
   readonly advertisedHost: string;
   /** Methods of the agent in this process. */
@@ -38,7 +38,7 @@ export class RpcTransport implements ServerTransport {
   #listening: Promise<Endpoint> | null = null;
 
   constructor(options: RpcTransportOptions, host: TransportHost) {
-    const { clock, random, logger, network, enrollment } = options;
+    const { clock, random, onRefused, network, enrollment } = options;
     this.#enrollment = enrollment;
     this.#advertised = options.advertisedHost;
     const rpcHost = makeRpcHost({
@@ -67,8 +67,9 @@ export class RpcTransport implements ServerTransport {
         if (connection.peer.kind === 'server') this.peerConnections.use(connection);
         else this.#addAgent(connection);
       },
-      onRejected: ({ remote, detail, node }) =>
-        logger.warn(
+      onRejected: ({ remote, reason, detail, node }) =>
+        onRefused(
+          `${node ?? sourceOf(remote.host)} ${reason}`,
           node === null
             ? `refused ${formatAddress(remote)} on the RPC port: ${detail}`
             : `closed the RPC connection of ${node} (${formatAddress(remote)}): ${detail}`,

@@ -100,7 +100,7 @@ export async function startServer(
         {
           clock,
           random,
-          logger,
+          onRefused: context.onRefused,
           network: context.network,
           bind,
           advertisedHost: config.advertise.host,

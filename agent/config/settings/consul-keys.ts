@@ -114,7 +114,7 @@ const protections: readonly Protection[] = [
     path: ['limits', 'rpc_max_conns_per_client'],
     asks: isPositive,
     message:
-      'connections to the server port are not limited by address here; limit them in a firewall, and remove this key',
+      'only connections that have not authenticated are limited by address here, and that limit is fixed; remove this key',
   },
   { path: ['partition'], asks: (value) => value !== '' && value !== 'default', message: noSegments },
   { path: ['segment'], asks: isFilled, message: noSegments },

@@ -69,7 +69,8 @@ export const httpSettings = {
   ...block('limits', 'Limits for API clients.', {
     httpConnectionsPerClientMax: setting({
       key: 'limits.http_max_conns_per_client',
-      description: 'Maximum number of HTTP connections from one address; 0: no limit.',
+      description:
+        'Maximum number of HTTP connections from one address; 0: no limit, except for those that have not authenticated.',
       schema: integer(0),
       default: 0,
       reload: 'live',

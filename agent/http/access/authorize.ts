@@ -1,4 +1,5 @@
-import type { Resource } from '../../../proto/acl/permission.ts';
+import { anonymousId } from '../../../proto/acl/access.ts';
+import type { Permission, Resource } from '../../../proto/acl/permission.ts';
 import { withToken } from '../../acl/with-token.ts';
 import type { HttpContext } from '../context.ts';
 import { ApiRequest, type RequestParts } from '../request.ts';
@@ -37,6 +38,36 @@ export function authorize(
     key: request.param,
   };
   request.access.require(needed, names[resource]);
+}
+
+/**
+ * Whether the connection of a request may leave the budget for callers without credentials: the request has a valid token, or
+ * everybody has a right that its route needs, as without access control.
+ */
+export function isTrusted(needed: RouteAccess, request: ApiRequest): boolean {
+  return (
+    hasToken(request) || permissionsOf(needed).some((permission) => request.access.allowsAny(permission))
+  );
+}
+
+/** Whether the request has a valid token other than the anonymous one. */
+export function hasToken({ access }: ApiRequest): boolean {
+  return !access.isUnrestricted && access.accessorId !== anonymousId;
+}
+
+/** For a route whose handler finds the name to check in the body. Throws PERMISSION_DENIED if no name would be allowed. */
+export function authorizeForAnyName(needed: RouteAccess, { access }: ApiRequest): void {
+  if (typeof needed === 'string' || !('inHandler' in needed)) return;
+  const [first] = needed.inHandler;
+  if (first !== undefined && !needed.inHandler.some((permission) => access.allowsAny(permission)))
+    throw access.denied(first, '');
+}
+
+/** The permissions of which a route needs at least one. */
+export function permissionsOf(needed: RouteAccess): readonly Permission[] {
+  if (needed === 'anyone') return [];
+  if (typeof needed === 'string') return [needed];
+  return 'filtered' in needed ? needed.filtered : needed.inHandler;
 }
 
 /** The servers check the rights of the client too: an agent cannot give it more than it has. */

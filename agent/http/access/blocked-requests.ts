@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage, Server } from 'node:http';
 import { BlockList, isIPv6, type Socket } from 'node:net';
+import type { Endpoint } from '../../../proto/host.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 
 export type AccessRules = Pick<
@@ -42,7 +43,11 @@ const tooManyConnections =
   'HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nYour IP is issuing too many concurrent connections, please rate limit your calls\n';
 
 /** Closes new connections from an address that has reached the limit. */
-export function limitConnections(server: Server, rules: () => AccessRules): void {
+export function limitConnections(
+  server: Server,
+  rules: () => AccessRules,
+  onRefused: (remote: Endpoint, reason: string) => void,
+): void {
   const counts = new Map<string, number>();
   server.prependListener('connection', (socket: Socket) => {
     const address = socket.remoteAddress ?? '';
@@ -55,6 +60,10 @@ export function limitConnections(server: Server, rules: () => AccessRules): void
     });
     const { httpConnectionsPerClientMax: max } = rules();
     if (max === 0 || count <= max) return;
+    onRefused(
+      { host: address, port: socket.remotePort ?? 0 },
+      'its address has reached limits.http_max_conns_per_client',
+    );
     socket.write(tooManyConnections);
     socket.destroySoon();
   });

@@ -4,6 +4,7 @@
  */
 import type { Permission } from '../../../proto/acl/permission.ts';
 import type { Route } from '../route.ts';
+import { permissionsOf } from './authorize.ts';
 import { readMethods } from './blocked-requests.ts';
 
 const shown: ReadonlySet<Permission> = new Set(['node:read', 'service:read', 'event:read', 'operator:read']);
@@ -27,8 +28,6 @@ export function readOnlyReason(
 
 function isShown(path: string, { access }: Route): boolean {
   if (access === 'anyone') return true;
-  const needed =
-    typeof access === 'string' ? [access] : 'filtered' in access ? access.filtered : access.inHandler;
   // Consul lets operators read facts about the host, but visitors do not need them.
-  return needed.every((permission) => shown.has(permission)) && path !== '/v1/agent/host';
+  return permissionsOf(access).every((permission) => shown.has(permission)) && path !== '/v1/agent/host';
 }

@@ -1,6 +1,8 @@
 /** `/v1/cron-jobs`, and the secret URLs to which the jobs report, with the paths and answers of Healthchecks. */
 import type { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { freeBuffer } from '../../../proto/listeners/free-buffer.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
 import { reportedLengthMax } from '../../../proto/schema/constants.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
@@ -69,7 +71,13 @@ function signalOf(last: string): ParamsOf<'cron.ping'>['signal'] {
 async function endOf(body: Readable): Promise<string> {
   let kept = Buffer.alloc(0);
   try {
-    for await (const chunk of body) kept = Buffer.concat([kept, chunk]).subarray(-reportedLengthMax);
+    // Anybody may send this body, so no chunk stays in memory.
+    await finished(
+      body.on('data', (chunk: Buffer) => {
+        kept = Buffer.concat([kept, chunk.subarray(-reportedLengthMax)]).subarray(-reportedLengthMax);
+        freeBuffer(chunk);
+      }),
+    );
   } catch {
     throw new ExpectedError('CONNECTION_LOST');
   }

@@ -4,7 +4,8 @@ import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
-import { authenticate, forClient } from '../access/authorize.ts';
+import type { BudgetedConnection, ConnectionBudget } from '../../../proto/listeners/connection-budget.ts';
+import { authenticate, forClient, isTrusted } from '../access/authorize.ts';
 import { deniedReason } from '../access/blocked-requests.ts';
 import { otherSiteReason } from '../access/browser-check.ts';
 import { readOnlyReason } from '../access/read-only.ts';
@@ -17,6 +18,8 @@ import { EventSubscriber } from './event-subscriber.ts';
 const path = '/v1/events/stream';
 /** Subscribers do not send messages; this is enough for control frames. */
 const messageBytesMax = 1_024;
+/** About the memory of a subscriber. */
+const webSocketBytes = 64 * 1024;
 
 /** Loaded with the first WebSocket: most agents never get one. */
 const webSocketServer = lazyImport(async () => {
@@ -25,7 +28,12 @@ const webSocketServer = lazyImport(async () => {
 });
 
 /** Handles the upgrade requests of `server`. Returns the function that ends all WebSockets. */
-export function acceptWebSockets(server: Server, context: RouteContext, readOnly = false): () => void {
+export function acceptWebSockets(
+  server: Server,
+  context: RouteContext,
+  budget: ConnectionBudget,
+  readOnly = false,
+): () => void {
   const open = new Set<AbortController>();
   server.on('upgrade', (request, socket: Duplex, head: Buffer) => {
     const abort = new AbortController();
@@ -35,11 +43,13 @@ export function acceptWebSockets(server: Server, context: RouteContext, readOnly
       abort.abort();
     });
     socket.on('error', () => {});
-    serve(request, socket, head, context, readOnly, abort.signal).catch((error: unknown) => {
-      if (isExpected(error)) return reject(socket, error);
-      socket.destroy();
-      context.onBug(error, path);
-    });
+    serve(request, socket, head, budget.find(request.socket), context, readOnly, abort.signal).catch(
+      (error: unknown) => {
+        if (isExpected(error)) return reject(socket, error);
+        socket.destroy();
+        context.onBug(error, path);
+      },
+    );
   });
   return () => {
     for (const abort of open) abort.abort();
@@ -50,6 +60,7 @@ async function serve(
   request: IncomingMessage,
   socket: Duplex,
   head: Buffer,
+  budgeted: BudgetedConnection | undefined,
   context: RouteContext,
   readOnly: boolean,
   signal: AbortSignal,
@@ -66,6 +77,8 @@ async function serve(
   if (denied !== null) throw new ExpectedError('BAD_REQUEST', denied, { status: 403 });
   const { headers } = request;
   const apiRequest = await authenticate(context, { query, headers, makeSignal: () => signal });
+  if (isTrusted({ filtered: ['node:read', 'service:read'] }, apiRequest)) budgeted?.release();
+  else budgeted?.hold(webSocketBytes);
   const client = forClient(context, apiRequest);
   const start = await startSubscription(apiRequest, client, signal);
   const server = await webSocketServer();
@@ -90,5 +103,5 @@ function reject(socket: Duplex, { status, code, message }: ExpectedError): void 
     `Content-Length: ${Buffer.byteLength(message)}`,
     'Connection: close',
   ];
-  socket.end(`${headers.join('\r\n')}\r\n\r\n${message}`);
+  socket.end(`${headers.join('\r\n')}\r\n\r\n${message}`, () => socket.destroy());
 }

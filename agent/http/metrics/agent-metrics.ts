@@ -5,7 +5,7 @@ import { countByState, counter, gauge, type Metric, stateSet } from './metric.ts
 
 type Context = Pick<
   HttpContext,
-  'local' | 'membership' | 'facts' | 'journalLength' | 'poolStatus' | 'raftStatus'
+  'local' | 'membership' | 'facts' | 'journalLength' | 'poolStatus' | 'raftStatus' | 'refusedConnections'
 >;
 
 const memberStates = ['alive', 'suspect', 'failed', 'leaving', 'left'];
@@ -13,13 +13,20 @@ const memberStates = ['alive', 'suspect', 'failed', 'leaving', 'left'];
 export async function agentMetrics(context: Context): Promise<Metric[]> {
   const { facts, journalLength, poolStatus } = context;
   const pool = poolStatus();
+  const gossipStats = await context.membership.stats();
+  const refused = { ...context.refusedConnections(), serf_lan: gossipStats.streams_too_many ?? 0 };
   return [
     gauge('rollcall_build_info', 'Version of the agent; the value is always 1.', [
       { labels: { version: facts.version, datacenter: facts.datacenter, node: facts.node }, value: 1 },
     ]),
     ...processMetrics(facts.startedAtMs),
     ...checkMetrics(context),
-    ...(await gossipMetrics(context)),
+    ...gossipMetrics(context, gossipStats),
+    counter(
+      'rollcall_connections_refused_total',
+      'Connections that were closed because of a limit, and on the server port also failed handshakes, by the key of the port.',
+      Object.entries(refused).map(([port, value]) => ({ labels: { port }, value })),
+    ),
     gauge(
       'rollcall_journal_unacknowledged',
       'Journal records that the servers have not acknowledged.',
@@ -76,8 +83,7 @@ function checkMetrics({ local }: Context): Metric[] {
   ];
 }
 
-async function gossipMetrics({ membership }: Context): Promise<Metric[]> {
-  const stats = await membership.stats();
+function gossipMetrics({ membership }: Context, stats: Readonly<Record<string, number>>): Metric[] {
   const states = membership.members().map(({ state }) => state);
   const total = (name: string) => stats[name] ?? 0;
   return [

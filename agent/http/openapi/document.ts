@@ -1,7 +1,8 @@
 /** The OpenAPI 3.1 document of the HTTP API. It is made with the first request: zod and the schemas take 12 MiB. */
 import { z } from 'zod';
 import { programVersion } from '../../../proto/version.ts';
-import type { Route, RouteAccess } from '../route.ts';
+import { permissionsOf } from '../access/authorize.ts';
+import type { Route } from '../route.ts';
 import { allRoutes } from '../routes.ts';
 import type { Operation } from './operation.ts';
 
@@ -33,7 +34,7 @@ export async function openApiDocument({ strict = false } = {}): Promise<Json> {
     paths[path] ??= {};
     paths[path][method.toLowerCase()] = {
       summary: operation.summary,
-      description: permissionsOf(route),
+      description: accessText(route),
       parameters: parametersOf(path, operation),
       ...(body === undefined ? {} : { requestBody: { content: contentOf(body, 'input') } }),
       responses: {
@@ -76,13 +77,7 @@ function parametersOf(path: string, { query = {} }: Operation): readonly Json[] 
   ];
 }
 
-function permissionsOf({ access }: Route): string {
-  const list = permissionList(access);
+function accessText({ access }: Route): string {
+  const list = permissionsOf(access);
   return list.length === 0 ? 'Needs no token.' : `Needs with access control: ${list.join(', ')}.`;
-}
-
-function permissionList(access: RouteAccess): readonly string[] {
-  if (access === 'anyone') return [];
-  if (typeof access === 'string') return [access];
-  return 'filtered' in access ? access.filtered : access.inHandler;
 }

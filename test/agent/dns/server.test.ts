@@ -10,9 +10,12 @@ import { DnsHarness, encodeQuery, readResponse } from './dns-harness.ts';
 async function listen(host = '127.0.0.1') {
   const dns = await DnsHarness.create();
   dns.node('web-1', '10.0.0.1');
-  const running = await startDns(dns.context, { host, port: await freePort() });
+  const refusals: string[] = [];
+  const running = await startDns(dns.context, { host, port: await freePort() }, (_, text) =>
+    refusals.push(text),
+  );
   onTestFinished(() => running.stop());
-  return { dns, ...running.address };
+  return { dns, refusals, ...running.address };
 }
 
 async function connected(port: number): Promise<Socket> {
@@ -59,11 +62,12 @@ test('a client that sends something else than DNS is disconnected', async () => 
 });
 
 test('the oldest of too many TCP connections is closed', async () => {
-  const { port } = await listen();
+  const { port, refusals } = await listen();
   const first = await connected(port);
   const closed = once(first, 'close');
-  for (let i = 0; i < 256; i++) await connected(port);
+  for (let i = 0; i < 384; i++) await connected(port);
   await closed;
+  expect(refusals).toEqual([expect.stringContaining('on the DNS port: its address has 384 connections')]);
 });
 
 test('a port in use is an error', async () => {

@@ -7,6 +7,8 @@ import {
   streamMore,
 } from '../../../agent/gossip/stream-transport.ts';
 import { Transport, type TransportOptions } from '../../../agent/gossip-runtime/transport.ts';
+import { encodeStream, StreamDecoder } from '../../../proto/gossip/stream.ts';
+import { countClosed, openClient, openClients } from '../../sockets.ts';
 
 const opened: Transport[] = [];
 
@@ -157,22 +159,43 @@ test('a slow peer is disconnected after the timeout', async () => {
   expect(server.counters.streamsTimedOut).toBe(1);
 });
 
-test('the number of incoming connections is limited', async () => {
-  const server = await open();
-  const sockets = Array.from({ length: 260 }, () => connect(server.local.port, server.local.host));
-  for (const socket of sockets) socket.on('error', () => {});
-  // The server closes connections beyond the limit.
-  await new Promise<void>((resolve) => {
-    let closed = 0;
-    for (const socket of sockets) {
-      socket.on('close', () => {
-        closed += 1;
-        if (closed === 4) resolve();
-      });
-    }
-  });
-  expect(server.counters).toMatchObject({ streamsTooMany: 4, streamsServed: 256 });
-  for (const socket of sockets) socket.destroy();
+test('a new connection closes the oldest one of an address that has too many', async () => {
+  const lines: string[] = [];
+  const server = await open({ streamTimeoutMs: 60_000, onRefused: (_, text) => lines.push(text) });
+  const clients = await openClients(388, server.local.port);
+  await expect.poll(() => countClosed(clients.slice(0, 4))).toBe(4);
+  expect(server.counters).toMatchObject({ streamsTooMany: 4, streamsServed: 388 });
+  expect(lines[0]).toMatch(
+    /^closed the connection of 127\.0\.0\.1:\d+ on the gossip port: its address has 384 /,
+  );
+});
+
+test('the largest push/pull gets through after unfinished streams have filled the budget', async () => {
+  const [key, label] = [new Uint8Array(16), new Uint8Array(0)];
+  const userState = Buffer.alloc(19 * 1024 * 1024, 'state');
+  const stream = encodeStream(
+    { type: 'pushPull', join: false, nodes: [], userState },
+    { sender: 'client', label, compress: false, seal: { key, nonce: new Uint8Array(12) } },
+  );
+  let receivedBytes = 0;
+  const onStream = (): StreamReader => {
+    const decoder = new StreamDecoder('client', { label, keys: [key] });
+    return {
+      receive(bytes) {
+        receivedBytes += bytes.length;
+        const progress = decoder.push(bytes);
+        if (progress.state !== 'complete' || progress.message.type !== 'pushPull') return streamMore;
+        return { done: true, reply: Buffer.from(`${userState.equals(progress.message.userState)}`) };
+      },
+      fail: () => decoder.end(),
+    };
+  };
+  const server = await open({ streamTimeoutMs: 60_000, onStream });
+  const flood = await openClients(6, server.local.port, stream.subarray(0, 4_000_000));
+  await expect.poll(() => receivedBytes).toBe(24_000_000);
+  const honest = await openClient(server.local.port, stream);
+  await expect.poll(honest.received).toBe('true');
+  await expect.poll(() => countClosed(flood)).toBe(5);
 });
 
 test('a packet that cannot be sent is counted', async () => {

@@ -10,14 +10,14 @@ afterEach(() => void vi.useRealTimers());
 
 class FakeRequest extends EventEmitter {
   rejected = 0;
-  readonly socket = {
+  readonly socket = Object.assign(new EventEmitter(), {
     bytesRead: 100,
     writable: true,
     end: () => {
       this.rejected += 1;
     },
-    destroySoon: () => {},
-  };
+    destroy: () => {},
+  });
   readableLength = 0;
   readonly headers: Record<string, string>;
 
@@ -28,7 +28,7 @@ class FakeRequest extends EventEmitter {
 }
 
 function watch(request: FakeRequest, streams: boolean): void {
-  watchBody(request as unknown as IncomingMessage, streams);
+  watchBody(request as unknown as IncomingMessage, { headersSent: false }, streams);
 }
 
 test('a body that is not complete after 60 s is late, even if it makes progress', () => {
@@ -66,9 +66,13 @@ test.each(['end', 'close'])('no timeout after the %s event, nor without a body',
   expect([request.rejected, withoutBody.rejected]).toEqual([0, 0]);
 });
 
-test('a late body gets status 408, on known and unknown paths', async () => {
+test('a late body closes the connection, with status 408 unless the request has its response', async () => {
   const api = await startApi();
-  for (const path of ['/v1/agent/check/register', '/v1/snapshot', '/nowhere']) {
+  for (const [path, status] of [
+    ['/v1/agent/check/register', 408],
+    ['/v1/snapshot', 408],
+    ['/nowhere', 404],
+  ]) {
     const answer = new Promise<string>((resolve, reject) => {
       const head = `PUT ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n{`;
       const socket = net.connect(api.http.address.port, '127.0.0.1', () => socket.write(head));
@@ -87,6 +91,6 @@ test('a late body gets status 408, on known and unknown paths', async () => {
       await new Promise((resolve) => setImmediate(resolve));
       vi.advanceTimersByTime(bodyTimeoutMs);
     }
-    expect([path, await answer]).toEqual([path, expect.stringMatching(/^HTTP\/1\.1 408 /)]);
+    expect([path, (await answer).match(/HTTP\/1\.1 \d+/g)]).toEqual([path, [`HTTP/1.1 ${status}`]]);
   }
 });

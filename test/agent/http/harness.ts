@@ -148,6 +148,7 @@ export async function startApi(
     raftStatus: () => null,
     diagnose: async () => ({ Node: 'web-1', Findings: [] }),
     orphansKilled: () => 2,
+    refusedConnections: () => ({ http: 4 }),
     reload: async () => ({
       items: [{ item: 'check', id: 'web', change: 'added' }],
       live: [],

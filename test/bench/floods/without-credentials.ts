@@ -1,6 +1,7 @@
 /** Floods by callers that have no key, no certificate and no token. */
 import { createSocket } from 'node:dgram';
 import { connect, type Socket } from 'node:net';
+import { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import { enrollmentByte } from '../../../proto/enrollment/exchange.ts';
 import { messageType } from '../../../proto/gossip/memberlist-codec.ts';
@@ -74,11 +75,24 @@ function requests(path: string, count = 1) {
   return (socket: Socket) => socket.write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`.repeat(count));
 }
 
+function webSocket(socket: Socket): void {
+  const key = Buffer.alloc(16).toString('base64');
+  const headers = `Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${key}`;
+  socket.write(`GET /v1/events/stream HTTP/1.1\r\nHost: localhost\r\n${headers}\r\n\r\n`);
+}
+
 /** Completes the TLS handshake, and then sends nothing. */
 function silentAfterTls(socket: Socket): void {
   const secured = tls.connect({ socket, rejectUnauthorized: false });
   secured.on('error', () => {}).resume();
 }
+
+/** Sends the ClientHello of a real TLS client, and never continues. */
+function unfinishedTls(socket: Socket): void {
+  clientHello ??= new Promise((write) => tls.connect({ socket: new Duplex({ read() {}, write }) }));
+  void clientHello.then((hello) => socket.resume().write(hello));
+}
+let clientHello: Promise<Buffer> | undefined;
 
 function silentEnrollment(socket: Socket): void {
   socket.write(Buffer.of(enrollmentByte), () => silentAfterTls(socket));
@@ -101,6 +115,7 @@ export const floodsWithoutCredentials: Readonly<Record<string, Flood>> = {
   'gossip-packets': packets('client', ports.gossip, filler.subarray(0, 1_400)),
   'rpc-silent': connections('server', ports.rpc, { count: 3_000 }),
   'rpc-addresses': connections('server', ports.rpc, many),
+  'rpc-tls': connections('server', ports.rpc, { count: 2_000 }, unfinishedTls),
   'rpc-enrollment': connections('server', ports.rpc, { count: 300, addresses: 100 }, silentEnrollment),
   'status-bodies': connections('server', ports.statusPage, { count: 600 }, unfinishedBody('GET /unknown')),
   'status-headers': connections('server', ports.statusPage, many, unfinishedHeaders),
@@ -114,6 +129,7 @@ export const floodsWithoutCredentials: Readonly<Record<string, Flood>> = {
     many,
     requests('/v1/catalog/nodes?index=999999'),
   ),
+  websockets: connections('server', ports.http, { count: 2_000, addresses: 100 }, webSocket),
   'https-silent': connections('server', ports.https, { count: 2_000, addresses: 100 }, silentAfterTls),
   'dns-pipelined': connections('client', ports.dns, { count: 600 }, dnsQueries),
   'dns-packets': packets('client', ports.dns, dnsQuery),

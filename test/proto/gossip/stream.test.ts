@@ -117,9 +117,10 @@ test('a compressed or encrypted message must be complete', () => {
 test('chunks after the end do not change the result', () => {
   const decoder = new StreamDecoder('client', noEncryption);
   expect(decoder.end()).toBeUndefined();
-  decoder.push(Uint8Array.of(2));
-  expect(decoder.end()).toBe('truncated');
-  decoder.push(Uint8Array.of(0xc1));
+  const truncated = new StreamDecoder('client', noEncryption);
+  truncated.push(Uint8Array.of(2));
+  expect(truncated.end()).toBe('truncated');
+  decoder.push(Uint8Array.of(2, 0xc1));
   expect(decoder.end()).toBe('bad-type');
   expect(decoder.push(encodeStream(ack, bare))).toEqual({ state: 'invalid', reason: 'bad-type' });
 

@@ -9,6 +9,7 @@ import { type TlsMaterial, tlsNetwork } from '../../../proto/rpc/tls.ts';
 import { type RejectedConnection, RpcListener } from '../../../server/rpc/listener.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
+import { countClosed, openClients } from '../../sockets.ts';
 import { statusOf } from './memory-network.ts';
 
 const pem = (name: string) =>
@@ -169,4 +170,32 @@ test('a connection whose TLS handshake does not end is closed', async () => {
   socket.write(Buffer.of(0x16));
   await once(socket, 'close');
   expect(refused.map(({ detail }) => detail)).toEqual(['TLS: TLS handshake timeout']);
+});
+
+test('an agent connects although silent connections from its address fill the port, and stays connected', async () => {
+  const { listener, address, dial } = await listening(() => material('server'));
+  const earlier = await dial(material('member'));
+  const flood = await openClients(800, address.port);
+  const later = await dial(material('member'));
+  for (const connection of [earlier, later]) expect((await connection.call('status', {})).term).toBe(7);
+  await expect.poll(() => countClosed(flood)).toBeGreaterThanOrEqual(33);
+  expect(listener.stats()).toMatchObject({ rejected_too_many_connections: 33, rejected_incomplete: 0 });
+});
+
+test('more agents than there is room for handshakes connect at once from one address', async () => {
+  // No handshake becomes old enough to be closed for another one, however busy the machine is.
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { listener, dial } = await listening(() => material('server'));
+  const own = material('member');
+  // As agents do, they try again after a timeout.
+  const connect = (): Promise<unknown> => dial(own).catch(connect);
+  await Promise.all(Array.from({ length: 300 }, connect));
+  expect(listener.stats()).toMatchObject({ connections: 300, rejected_too_many_connections: 0 });
+});
+
+test('a caller that does not trust our CA is reported once, with its address', async () => {
+  const { refused, dial } = await listening(() => material('server'));
+  await expect(dial(material('foreign', { ca: pem('foreign') }))).rejects.toThrow('TLS with');
+  await expect.poll(() => refused).toMatchObject([{ reason: 'tls', remote: { host: '127.0.0.1' } }]);
 });

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import type { ByteStream } from '../../../proto/rpc/byte-stream.ts';
-import { refusalsMax, refusalsPerAddressMax } from '../../../server/enrollment/refusals.ts';
-import { EnrollmentSessions } from '../../../server/enrollment/sessions.ts';
+import {
+  EnrollmentSessions,
+  refusalsMax,
+  refusalsPerAddressMax,
+} from '../../../server/enrollment/sessions.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { silent } from '../fakes.ts';
 import { FsmHarness } from '../fsm-harness.ts';

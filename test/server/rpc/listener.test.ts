@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { connectRpc } from '../../../proto/rpc/client.ts';
 import { encodeFrame } from '../../../proto/rpc/frames.ts';
 import { handshakeTimeoutMs } from '../../../proto/rpc/handshake/handshake.ts';
-import { handshakesMax, type RejectedConnection, RpcListener } from '../../../server/rpc/listener.ts';
+import { type RejectedConnection, RpcListener } from '../../../server/rpc/listener.ts';
 import { MemoryNetwork, type MemoryStream, statusOf, testHost } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
@@ -80,16 +80,6 @@ test('an invalid frame after the handshake is counted, and reported with the nam
   await clock.settleFor(1);
   expect(listener.stats()).toMatchObject({ connections: 0, rejected_oversized: 1 });
   expect(refused).toMatchObject([{ node: caller('a1').identity().node }]);
-});
-
-test('connections beyond the limit are rejected with a reason', async () => {
-  const { network, listener, caller } = await serving();
-  for (let n = 0; n < handshakesMax; n++) await network.dial(at);
-  await expect(connectRpc(at, caller('late'))).rejects.toMatchObject({
-    code: 'BUSY',
-    message: 'rejected by the other side: too many connections',
-  });
-  expect(listener.stats()).toMatchObject({ rejected_too_many_connections: 1 });
 });
 
 test('a stopping server finishes calls and accepts no new connections', async () => {

@@ -26,7 +26,7 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { dialTcp } from '../../../../proto/rpc/tcp.ts';
 import { type TlsMaterial, tlsNetwork } from '../../../../proto/rpc/tls.ts';
 import type { ParamsOf } from '../../../../proto/rpc.ts';
-import { EnrollmentSessions, sessionsPerAddressMax } from '../../../../server/enrollment/sessions.ts';
+import { EnrollmentSessions } from '../../../../server/enrollment/sessions.ts';
 import { silent } from '../../../server/fakes.ts';
 import { fakeAgent, rollcall } from '../harness.ts';
 
@@ -287,7 +287,7 @@ test('an enrolled host accepts a repetition with a token that has expired since'
   expect(await host.enroll(token)).toEqual({ code: 0, text: expect.stringContaining('already enrolled') });
 });
 
-test('a caller without a token gets a limited number of connections and bytes', async () => {
+test('a caller without a token gets a limited number of bytes', async () => {
   const { address, leader } = await startServer();
   const connect = async () => {
     const socket = await dialTcp(address);
@@ -303,9 +303,9 @@ test('a caller without a token gets a limited number of connections and bytes', 
     ]);
     return { secured, closed, isGreeted };
   };
-  const callers = await Promise.all(Array.from({ length: sessionsPerAddressMax + 2 }, connect));
+  const callers = await Promise.all(Array.from({ length: 2 }, connect));
   const greeted = callers.filter(({ isGreeted }) => isGreeted);
-  expect(greeted).toHaveLength(sessionsPerAddressMax);
+  expect(greeted).toHaveLength(2);
   greeted[0]!.secured.write(`{"secret":"${'x'.repeat(20_000)}"}\n`);
   greeted[1]!.secured.write('{"host":null}\n');
   expect(String(await once(greeted[1]!.secured, 'data'))).toContain('"refused"');

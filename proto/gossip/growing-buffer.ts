@@ -1,0 +1,53 @@
+/**
+ * Collects the bytes of a stream. Beyond 16 KiB it grows in place, and `clear` returns the memory to the system at once. With ordinary
+ * buffers, a flood of large streams would leave several times their size to the garbage collector.
+ */
+
+const copiedBytesMax = 16 * 1024;
+
+/** Node.js 20 has these, but the types of ES2023 do not. */
+type Resizable = ArrayBuffer & { resize(bytes: number): void };
+const Resizable = ArrayBuffer as unknown as new (
+  bytes: number,
+  options: { maxByteLength: number },
+) => Resizable;
+
+export class GrowingBuffer {
+  readonly #bytesMax: number;
+  #storage = new Uint8Array(0);
+  #resizable: Resizable | undefined;
+  #length = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Copies `chunk`, and returns all bytes. They are valid until `clear`, and must not be more than `bytesMax`. */
+  append(chunk: Uint8Array): Uint8Array {
+    const needed = this.#length + chunk.length;
+    if (needed > this.#storage.length)
+      this.#grow(Math.min(this.#bytesMax, needed + Math.min(this.#length, copiedBytesMax)));
+    this.#storage.set(chunk, this.#length);
+    this.#length = needed;
+    return this.#storage.subarray(0, needed);
+  }
+
+  clear(): void {
+    this.#resizable?.resize(0);
+    this.#resizable = undefined;
+    this.#storage = new Uint8Array(0);
+    this.#length = 0;
+  }
+
+  #grow(bytes: number): void {
+    const old = this.#storage;
+    if (bytes <= copiedBytesMax) {
+      this.#storage = new Uint8Array(bytes);
+    } else {
+      this.#resizable ??= new Resizable(0, { maxByteLength: this.#bytesMax });
+      this.#resizable.resize(bytes);
+      this.#storage = new Uint8Array(this.#resizable, 0, bytes);
+    }
+    if (old.buffer !== this.#storage.buffer) this.#storage.set(old);
+  }
+}
