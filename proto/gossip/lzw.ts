@@ -4,6 +4,7 @@
  * power of two, codes get one bit longer.
  */
 import { assert } from '../assert.ts';
+import { freeBuffer } from '../listeners/free-buffer.ts';
 import { DecodeError } from './decode-error.ts';
 
 const clearCode = 256;
@@ -88,7 +89,10 @@ export function decompress(data: Uint8Array, bytesMax: number): Uint8Array {
     const isNewest = code === high;
     const source = isNewest ? last : code;
     const length = lengths[source]! + (isNewest ? 1 : 0);
-    if (written + length > bytesMax) throw new DecodeError('bomb');
+    if (written + length > bytesMax) {
+      freeBuffer(output);
+      throw new DecodeError('bomb');
+    }
     if (written + length > output.length) output = grown(output, written + length, bytesMax);
     let at = written + lengths[source]! - 1;
     for (let entry = source; at >= written; at--) {
@@ -125,6 +129,7 @@ function slotOf(prefix: number, byte: number): number {
 function grown(output: Uint8Array<ArrayBuffer>, needed: number, bytesMax: number): Uint8Array<ArrayBuffer> {
   const larger = new Uint8Array(Math.min(bytesMax, Math.max(needed, output.length * 2)));
   larger.set(output);
+  freeBuffer(output);
   return larger;
 }
 

@@ -6,6 +6,7 @@
  * The decoder gets the data in chunks and tells when the message is complete. Timeouts are up to the owner of the socket.
  */
 import { assert } from '../assert.ts';
+import { freeBuffer } from '../listeners/free-buffer.ts';
 import { DecodeError, type DecodeErrorReason } from './decode-error.ts';
 import { open, type Seal, seal, sealedLength } from './encryption.ts';
 import { GrowingBuffer } from './growing-buffer.ts';
@@ -130,7 +131,8 @@ export class StreamDecoder {
     if (framed.length < end) return incomplete;
     const aad = concat(framed.subarray(0, sealHeaderBytes), this.#options.label);
     const plain = open(framed.subarray(sealHeaderBytes, end), this.#options.keys, aad);
-    const message = this.#complete(plain[0] === messageType.compress ? this.#decompress(plain) : plain);
+    const message =
+      plain[0] === messageType.compress ? this.#completeCompressed(plain) : this.#complete(plain);
     return { state: 'complete', message };
   }
 
@@ -138,11 +140,17 @@ export class StreamDecoder {
     this.#scanner ??= new ValueScanner(1, this.#limits.bytesMax);
     const end = this.#scanner.scan(framed);
     if (end < 0) return incomplete;
-    return { state: 'complete', message: this.#complete(this.#decompress(framed.subarray(0, end))) };
+    return { state: 'complete', message: this.#completeCompressed(framed.subarray(0, end)) };
   }
 
-  #decompress(compressed: Uint8Array): Uint8Array {
-    return decodeCompressed(compressed, this.#limits.bytesMax);
+  #completeCompressed(compressed: Uint8Array): StreamMessage {
+    const bytes = decodeCompressed(compressed, this.#limits.bytesMax);
+    try {
+      return this.#complete(bytes);
+    } finally {
+      // A few KiB can become 20 MiB, and without a gossip key anybody can send them.
+      freeBuffer(new Uint8Array(bytes.buffer));
+    }
   }
 
   /** Decodes a message that must be complete. */

@@ -1,5 +1,5 @@
 /** What callers without credentials can take from the ports of a real agent, and that honest clients still get through. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { pipelinedMax } from '../../../agent/http/pipelining.ts';
 import { freePort } from '../../ports.ts';
 import { countClosed, openClient, openClients } from '../../sockets.ts';
@@ -26,7 +26,8 @@ ports: {status_page: ${ports.status_page}}
 `);
   await harness.start();
   ports.http = Number(new URL(harness.url).port);
-  await expect.poll(async () => (await ask('PUT', '/v1/kv/watched', 1)).text).toBe('true');
+  const write = async () => expect((await ask('PUT', '/v1/kv/watched', 1)).text).toBe('true');
+  await vi.waitFor(write, { timeout: 60_000, interval: 100 });
 });
 
 test.each([

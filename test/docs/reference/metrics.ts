@@ -41,6 +41,7 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
     facts: { startedAtMs: 0 },
     local: { checks: () => [check], measured: () => [{ metrics: [{}] }] },
     membership: { members: () => [], stats: async () => ({}) },
+    refusedConnections: () => ({}),
     journalLength: () => 0,
     poolStatus: () => ({ used: null }),
     raftStatus: () => ({ state: 'Leader' }),

@@ -159,7 +159,7 @@ test.each(['keep-alive', 'close'])(
     const socket = connect(Number(port), '127.0.0.1');
     const size = 32 * 1024 * 1024;
     socket.write(
-      `PUT /v1/txn HTTP/1.1\r\nHost: ${host}\r\nConnection: ${connection}\r\nContent-Length: ${size}\r\n\r\n`,
+      `PUT /v1/txn HTTP/1.1\r\nHost: ${host}\r\nX-Consul-Token: ${root}\r\nConnection: ${connection}\r\nContent-Length: ${size}\r\n\r\n`,
     );
     socket.end(Buffer.alloc(size));
     await once(socket, 'finish');
