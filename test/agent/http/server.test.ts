@@ -4,6 +4,7 @@ import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { bodyBytesMax } from '../../../agent/http/body.ts';
 import { startHttp } from '../../../agent/http/server.ts';
+import { countClosed, openClients } from '../../sockets.ts';
 import { startApi, type TestApi } from './harness.ts';
 
 /** Sends bytes that `fetch` would not send, and returns the raw response. */
@@ -116,4 +117,15 @@ test('a port in use rejects with EADDRINUSE', async () => {
   const context = { facts: { datacenter: 'dc1' }, config: () => ({}) } as Parameters<typeof startHttp>[0];
   const taken = startHttp(context, api.http.address);
   await expect(taken).rejects.toMatchObject({ code: 'EADDRINUSE' });
+});
+
+test('without access control, more clients than the budget has room for keep their connections', async () => {
+  const api = await startApi();
+  const open = async () => {
+    const request = 'GET /v1/agent/checks HTTP/1.1\r\nHost: localhost\r\n\r\n';
+    const clients = await openClients(600, api.http.address.port, request);
+    await expect.poll(() => clients.every(({ received }) => received().includes('200 OK'))).toBe(true);
+    return clients;
+  };
+  expect(countClosed([...(await open()), ...(await open())])).toBe(0);
 });

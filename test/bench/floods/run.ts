@@ -34,6 +34,8 @@ const growthMiBMax = 64;
 const slowdownMax = 2;
 /** From the start of a flood to the first measurement of time. */
 const rampUpMs = 2_000;
+/** Memory is measured for at least this time, in which a flood opens its connections several times. */
+const floodMs = 5_000;
 const samples = 9;
 const eventTimeoutMs = 15_000;
 
@@ -84,11 +86,13 @@ async function measure(name: string): Promise<boolean> {
   const misses: string[] = [];
   const noteMiss = (what: string) => (error: unknown) => void misses.push(`${what} (${messageOf(error)})`);
 
+  const shortestFlood = pause(floodMs);
   await pause(rampUpMs);
   const floodedMs = (await timeFailedCheck().catch(noteMiss('no event'))) ?? Number.NaN;
   await startAndRegister(hosts.latecomer)
     .then(() => call(hosts.latecomer, 'PUT', `/v1/agent/join/${target.address}`))
     .catch(noteMiss('an enrolled host cannot connect'));
+  await shortestFlood;
   clearInterval(sampler);
   if (flood.exitCode) misses.push('the flood itself failed');
   flood.kill('SIGKILL');
