@@ -104,6 +104,8 @@ export type GossipThreadMessage =
       readonly after: GossipKeys;
       readonly source: string;
     }
+  /** Streams were closed because of a limit. */
+  | { readonly kind: 'refused'; readonly message: string }
   /** The snapshot or the keyring could not be written. */
   | { readonly kind: 'disk'; readonly message: string };
 

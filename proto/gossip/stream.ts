@@ -6,8 +6,10 @@
  * The decoder gets the data in chunks and tells when the message is complete. Timeouts are up to the owner of the socket.
  */
 import { assert } from '../assert.ts';
+import { freeBuffer } from '../listeners/free-buffer.ts';
 import { DecodeError, type DecodeErrorReason } from './decode-error.ts';
 import { open, type Seal, seal, sealedLength } from './encryption.ts';
+import { GrowingBuffer } from './growing-buffer.ts';
 import { skipLabel, withLabel } from './label.ts';
 import { encodeStreamMessage, messageType } from './memberlist-codec.ts';
 import type { Err, StreamMessage } from './messages.ts';
@@ -64,8 +66,8 @@ export class StreamDecoder {
   readonly #sender: StreamSide;
   readonly #options: DecryptOptions;
   readonly #limits: StreamLimits;
-  /** The first `#length` bytes were received. Its size never depends on lengths in the message. */
-  #buffer = new Uint8Array(0);
+  /** Its size never depends on lengths in the message. */
+  readonly #buffer: GrowingBuffer;
   #length = 0;
   /** Start of the message behind the client's label; -1 while the label is incomplete. */
   #start: number;
@@ -78,6 +80,7 @@ export class StreamDecoder {
     this.#sender = sender;
     this.#options = options;
     this.#limits = limits;
+    this.#buffer = new GrowingBuffer(limits.bytesMax);
     this.#body = new BodyReader(limits);
     this.#start = sender === 'client' ? -1 : 0;
   }
@@ -85,34 +88,22 @@ export class StreamDecoder {
   push(chunk: Uint8Array): StreamProgress {
     if (this.#progress.state !== 'incomplete') return this.#progress;
     try {
-      this.#append(chunk);
-      this.#progress = this.#read(this.#buffer.subarray(0, this.#length));
+      this.#length += chunk.length;
+      if (this.#length > this.#limits.bytesMax) throw new DecodeError('too-large');
+      this.#progress = this.#read(this.#buffer.append(chunk));
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       this.#progress = { state: 'invalid', reason: error.reason };
     }
-    if (this.#progress.state !== 'incomplete') this.#buffer = new Uint8Array(0);
+    if (this.#progress.state !== 'incomplete') this.#buffer.clear();
     return this.#progress;
   }
 
-  /** The other side has closed the connection. Undefined when that is no error: the message is complete, or nothing was sent. */
+  /** Frees the memory when the connection has closed. Undefined when that is no error: the message is complete, or nothing was sent. */
   end(): DecodeErrorReason | undefined {
+    this.#buffer.clear();
     if (this.#progress.state === 'invalid') return this.#progress.reason;
     return this.#progress.state === 'complete' || this.#length === 0 ? undefined : 'truncated';
-  }
-
-  #append(chunk: Uint8Array): void {
-    const needed = this.#length + chunk.length;
-    if (needed > this.#limits.bytesMax) throw new DecodeError('too-large');
-    if (needed > this.#buffer.length) {
-      const grown = new Uint8Array(
-        Math.max(needed, Math.min(this.#buffer.length * 2, this.#limits.bytesMax)),
-      );
-      grown.set(this.#buffer.subarray(0, this.#length));
-      this.#buffer = grown;
-    }
-    this.#buffer.set(chunk, this.#length);
-    this.#length = needed;
   }
 
   #read(bytes: Uint8Array): StreamProgress {
@@ -140,7 +131,8 @@ export class StreamDecoder {
     if (framed.length < end) return incomplete;
     const aad = concat(framed.subarray(0, sealHeaderBytes), this.#options.label);
     const plain = open(framed.subarray(sealHeaderBytes, end), this.#options.keys, aad);
-    const message = this.#complete(plain[0] === messageType.compress ? this.#decompress(plain) : plain);
+    const message =
+      plain[0] === messageType.compress ? this.#completeCompressed(plain) : this.#complete(plain);
     return { state: 'complete', message };
   }
 
@@ -148,11 +140,17 @@ export class StreamDecoder {
     this.#scanner ??= new ValueScanner(1, this.#limits.bytesMax);
     const end = this.#scanner.scan(framed);
     if (end < 0) return incomplete;
-    return { state: 'complete', message: this.#complete(this.#decompress(framed.subarray(0, end))) };
+    return { state: 'complete', message: this.#completeCompressed(framed.subarray(0, end)) };
   }
 
-  #decompress(compressed: Uint8Array): Uint8Array {
-    return decodeCompressed(compressed, this.#limits.bytesMax);
+  #completeCompressed(compressed: Uint8Array): StreamMessage {
+    const bytes = decodeCompressed(compressed, this.#limits.bytesMax);
+    try {
+      return this.#complete(bytes);
+    } finally {
+      // A few KiB can become 20 MiB, and without a gossip key anybody can send them.
+      freeBuffer(new Uint8Array(bytes.buffer));
+    }
   }
 
   /** Decodes a message that must be complete. */
