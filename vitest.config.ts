@@ -32,6 +32,7 @@ const longRounds = [
   'raft/raft-cases',
   'raft/snapshot',
   'rejoin',
+  'secrets',
   'security-guide',
   'stalled-agent',
   'terminal/doctor',

@@ -62,7 +62,7 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   const parts = { ...local, ...cluster, ...connection };
 
   const watches = new Watches({
-    secrets: () => current.config.secrets,
+    secrets: context.secrets.current,
     sandbox: host.checkHost.sandbox,
     logger,
     api: ownApi(config, host.httpsCertificates),

@@ -1,6 +1,9 @@
 /** The log, on standard error, because commands write their results to standard output. */
+
 import { pino } from 'pino';
 import type { Logger } from '../proto/logger.ts';
+import { escapeControlChars, replaceControlChars } from '../proto/text/control-chars.ts';
+import { hideOwnSecrets } from '../proto/text/redact.ts';
 import type { AgentConfig, LogLevel } from './config/agent-config.ts';
 
 /** One message, with its additional fields. */
@@ -33,11 +36,12 @@ export function makeLogger(
 ): AgentLogger {
   const log: Output = {
     level: settings.logLevel,
-    write: settings.logJson ? write : (json) => write(textLine(json)),
+    write: (json) => write(settings.logJson ? escapeControlChars(json) : textLine(json)),
   };
   const outputs = new Set([log]);
   const destination = {
-    write: (json: string) => {
+    write: (line: string) => {
+      const json = withoutOwnSecrets(line);
       const rank = levels.findIndex((level) => json.startsWith(`{"level":"${level}"`));
       for (const output of outputs) if (rank >= levels.indexOf(output.level)) output.write(json);
     },
@@ -80,10 +84,17 @@ export function makeLogger(
   };
 }
 
+/** Changes each string by itself, so that the line stays valid JSON. */
+function withoutOwnSecrets(json: string): string {
+  if (hideOwnSecrets(json) === json) return json;
+  const hide = (_key: string, value: unknown) => (typeof value === 'string' ? hideOwnSecrets(value) : value);
+  return `${JSON.stringify(JSON.parse(json), hide)}\n`;
+}
+
 /** `2026-11-22T03:12:00.000Z warn cannot join … key=value`, with control characters replaced. */
 function textLine(json: string): string {
   const { level, time, node: _node, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
   const rest = Object.entries(fields).map(([key, value]) => ` ${key}=${JSON.stringify(value)}`);
   const text = `${time} ${level} ${msg}${rest.join('')}`;
-  return `${text.replace(/\p{Cc}/gu, ' ')}\n`;
+  return `${replaceControlChars(text, () => ' ')}\n`;
 }

@@ -71,7 +71,7 @@ export interface OpenOptions {
   readonly create?: boolean;
   /** With `create`: fails with EEXIST if the file exists. */
   readonly exclusive?: boolean;
-  /** Permissions of a new file; default 0o644. */
+  /** With `create`: permissions of the file, whatever the umask is. Default: 0o600. */
   readonly mode?: number;
   /**
    * Each `write` is durable when it resolves. Takes one device operation instead of two for `write` and

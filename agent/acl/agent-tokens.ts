@@ -37,6 +37,11 @@ export class AgentTokens {
     return { ...tokens, agent: tokens.agent || common, dns: tokens.dns || common };
   }
 
+  /** The tokens that were set over the HTTP API. */
+  setSecrets(): readonly string[] {
+    return Object.values(this.#set);
+  }
+
   /** Resolves when the token is stored. Returns false for an unknown kind. */
   async set(name: string, secret: string): Promise<boolean> {
     const kind = kinds.get(name);

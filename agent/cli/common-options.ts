@@ -80,11 +80,12 @@ export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'a
   const address = options.httpAddr ?? (variable(io, 'HTTP_ADDR') || defaultHttpAddress);
   const usesTls = !['', ...falseWords].includes(variable(io, 'HTTP_SSL').toLowerCase());
   const url = usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address;
+  const token = tokenOf(options, io);
   return new Api(url, {
     tls,
     signal: io.signal,
     progress: io.progress,
-    token: tokenOf(options, io) || findLocalToken(localToken, baseUrl(url), io),
+    ...(token === '' ? findLocalToken(localToken, baseUrl(url), io) : { token }),
   });
 }
 

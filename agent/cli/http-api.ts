@@ -1,12 +1,13 @@
 /** HTTP client of the commands. Every failure is an `Exit` with a one-line message. */
 
 import type { Readable } from 'node:stream';
-import type { Dispatcher } from 'undici';
+import type { buildConnector, Dispatcher } from 'undici';
 import { messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { parseAddress, urlHost } from '../../proto/text/address.ts';
 import type { GetPath, JsonAt } from '../http/routes.ts';
-import { connectWithTls, defaultTls, tlsProblem } from './https.ts';
+import { NoProofError, type OwnAgent, withProof } from './enrollment/own-agent.ts';
+import { defaultTls, tlsConnectOptions, tlsProblem } from './https.ts';
 import { withoutProgress } from './output/progress.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from './terminal.ts';
 
@@ -37,10 +38,30 @@ export class HttpError extends Exit {
 export interface ApiOptions {
   /** Secret of an ACL token. */
   readonly token?: string;
+  /** Requests are sent only on connections on which the other side has proved to be this agent. Default: to whoever listens. */
+  readonly ownAgent?: OwnAgent | undefined;
   readonly tls?: TlsSettings;
   /** Cancels all requests. */
   readonly signal?: AbortSignal;
   readonly progress?: Io['progress'];
+}
+
+type SendOptions = Omit<Dispatcher.RequestOptions, 'origin' | 'path' | 'signal'> & {
+  readonly signal: AbortSignal | undefined;
+};
+
+/** `connect` opens one connection, with TLS if the address asks for it. `pool` keeps such connections for later requests. */
+interface Connections {
+  readonly connect: buildConnector.connector;
+  readonly pool: Dispatcher;
+}
+
+async function openConnections(base: string, tls: TlsSettings): Promise<Connections> {
+  const { Agent, buildConnector } = await import('undici');
+  const connect = buildConnector(
+    base.startsWith('https:') ? await tlsConnectOptions(tls, new URL(base).hostname) : {},
+  );
+  return { connect, pool: new Agent({ connect }) };
 }
 
 export class Api {
@@ -50,16 +71,18 @@ export class Api {
   readonly #tls: TlsSettings;
   readonly #signal: AbortSignal | undefined;
   readonly #progress: Io['progress'];
-  #dispatcher: Promise<Dispatcher> | undefined;
+  readonly #ownAgent: OwnAgent | undefined;
+  #connections: Promise<Connections> | undefined;
   #wasFiltered = false;
 
   /** `address` is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]. Throws `Exit` if it is invalid. */
   constructor(
     address: string,
-    { tls = defaultTls, token = '', signal, progress = withoutProgress }: ApiOptions = {},
+    { tls = defaultTls, token = '', ownAgent, signal, progress = withoutProgress }: ApiOptions = {},
   ) {
     this.headers = token === '' ? {} : { 'X-Consul-Token': token };
     this.base = baseUrl(address);
+    this.#ownAgent = ownAgent;
     this.#tls = tls;
     this.#signal = signal;
     this.#progress = progress;
@@ -70,21 +93,30 @@ export class Api {
     return this.#wasFiltered;
   }
 
-  /** Connects for undici, with TLS if the address asks for it. */
-  dispatcher(): Promise<Dispatcher> {
-    this.#dispatcher ??= this.base.startsWith('https:')
-      ? connectWithTls(this.#tls, new URL(this.base).hostname)
-      : import('undici').then(({ getGlobalDispatcher }) => getGlobalDispatcher());
-    return this.#dispatcher;
+  /** Sends one request, and returns the response whatever its status is. Rejects with the error of undici, or with `Exit` for wrong TLS files. */
+  async send(url: string, options: SendOptions): Promise<Dispatcher.ResponseData> {
+    // Loaded late, because an agent imports this file too and should not need memory for undici.
+    const { Client, request } = await import('undici');
+    this.#connections ??= openConnections(this.base, this.#tls);
+    const { connect, pool } = await this.#connections;
+    if (this.#ownAgent === undefined) return request(url, { ...options, dispatcher: pool });
+    // Each request has its own connection here, because undici does not cancel a request while it waits for a connection. The wait
+    // for the proof must end with `signal`, or `rollcall lock` would notice too late that its agent is frozen.
+    const limits = { signal: options.signal, timeoutMs: responseTimeoutMs };
+    const client = new Client(this.base, { connect: withProof(connect, this.#ownAgent, limits) });
+    // Closing waits for the end of the response.
+    return request(url, { ...options, dispatcher: client }).finally(() => void client.close());
   }
 
   /** The same agent and connections, without a progress line. `signal` cancels its requests. */
   inBackground(signal = this.#signal): Api {
     const api = new Api(this.base, {
       token: this.headers['X-Consul-Token'] ?? '',
+      ownAgent: this.#ownAgent,
       ...(signal && { signal }),
     });
-    api.#dispatcher = this.dispatcher();
+    this.#connections ??= openConnections(this.base, this.#tls);
+    api.#connections = this.#connections;
     return api;
   }
 
@@ -134,21 +166,17 @@ export class Api {
     query: Query,
     options: { body?: Body | null; headersTimeout?: number; bodyTimeout?: number },
   ): Promise<Dispatcher.ResponseData> {
-    // Loaded late, because an agent imports this file too and should not need memory for undici.
-    const { request } = await import('undici');
     const timeouts = { headersTimeout: responseTimeoutMs, bodyTimeout: responseTimeoutMs };
-    const dispatcher = await this.dispatcher();
     const send = () =>
-      request(`${this.base}${path}${formatQuery(query)}`, {
+      this.send(`${this.base}${path}${formatQuery(query)}`, {
         method,
-        dispatcher,
         signal: this.#signal,
         headers: this.headers,
         ...timeouts,
         ...options,
       });
     const response = await this.#progress(`Waiting for ${this.base}`, send).catch((error) => {
-      throw unreachable(this.base, error);
+      throw error instanceof Exit ? error : unreachable(this.base, error);
     });
     this.#wasFiltered ||= response.headers['x-consul-results-filtered-by-acls'] === 'true';
     if (response.statusCode < 400) return response;
@@ -213,6 +241,10 @@ function problemOf(error: unknown, isTls: boolean): { readonly reason: string; r
     errors,
     cause,
   } = error as { code?: string; errors?: readonly unknown[]; cause?: unknown };
+  if (error instanceof NoProofError) return { reason: error.message, advice: error.advice };
+  if (code === 'TOO_MANY_CONNECTIONS') {
+    return { reason: messageOf(error), advice: 'try again, or raise limits.http_max_conns_per_client' };
+  }
   const problem = isTls ? tlsProblem(code, messageOf(error)) : null;
   if (problem !== null) return problem;
   if (messageOf(error).includes('HTTP/1.1 protocol')) {

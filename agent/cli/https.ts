@@ -1,5 +1,5 @@
 /** HTTPS connections of the commands to an agent, and what to do when they fail. */
-import type { Dispatcher } from 'undici';
+import type { buildConnector } from 'undici';
 import { messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { Exit, exitUsage } from './terminal.ts';
@@ -13,14 +13,14 @@ export const defaultTls: TlsSettings = {
 };
 
 /** Without a CA file, the authorities that this host trusts are used. Throws `Exit` if a file cannot be read. */
-export async function connectWithTls(tls: TlsSettings, host: string): Promise<Dispatcher> {
-  const [{ Agent }, { tlsOptions }] = await Promise.all([
-    import('undici'),
-    import('../../checks/host/network/tls-options.ts'),
-  ]);
+export async function tlsConnectOptions(
+  tls: TlsSettings,
+  host: string,
+): Promise<buildConnector.BuildOptions> {
+  const { tlsOptions } = await import('../../checks/host/network/tls-options.ts');
   try {
     const { host: _, ...connect } = await tlsOptions(tls, host);
-    return new Agent({ connect });
+    return connect;
   } catch (error) {
     throw new Exit(exitUsage, `cannot use --ca-file, --client-cert or --client-key: ${messageOf(error)}`);
   }

@@ -6,7 +6,7 @@ import { suggest } from '../../proto/text/suggest.ts';
 import { programVersion } from '../../proto/version.ts';
 import type { CommandModule } from './common-options.ts';
 import { adviceFor } from './output/advice.ts';
-import { Exit, exitFailed, exitUsage, type Io, OutputClosedError } from './terminal.ts';
+import { Exit, exitFailed, exitUsage, type Io, OutputClosedError, withPrintableOutput } from './terminal.ts';
 
 const commands: Readonly<Record<string, readonly [summary: string, load: () => Promise<CommandModule>]>> = {
   agent: ['Run an agent.', () => import('./commands/agent.ts')],
@@ -65,7 +65,8 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
 };
 
 /** Runs one command line and returns the exit code: 0, 1 for a failure, 2 for wrong usage. */
-export async function run(argv: readonly string[], io: Io): Promise<number> {
+export async function run(argv: readonly string[], rawIo: Io): Promise<number> {
+  const io = withPrintableOutput(rawIo);
   try {
     if (argv[0] === '__complete') await completeWords(argv.slice(1), io);
     else await runCommand(argv, io);

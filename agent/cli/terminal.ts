@@ -1,4 +1,6 @@
 /** Input and output of the commands, and their exit codes. */
+import { replaceControlChars } from '../../proto/text/control-chars.ts';
+import { printable } from './output/own-sequences.ts';
 import { ProgressLine, type ProgressText, withoutProgress } from './output/progress.ts';
 
 export interface Io {
@@ -7,7 +9,7 @@ export interface Io {
   readonly display: Display;
   /** Cancels the requests of the command. */
   readonly signal?: AbortSignal;
-  /** Writes to standard output and resolves when the text is written. Rejects with `OutputClosedError`. */
+  /** Writes to standard output and resolves when the text is written. Rejects with `OutputClosedError`. See `withPrintableOutput`. */
   print(text: string | Buffer): Promise<void>;
   /** Writes to standard error. */
   printError(text: string): Promise<void>;
@@ -101,9 +103,28 @@ function write(stream: NodeJS.WriteStream, text: string | Buffer): Promise<void>
   });
 }
 
-/** Removes control characters, so that text from other hosts cannot send commands to the terminal. */
+/**
+ * The same `Io`, which escapes control characters in all output, so that text from other hosts cannot send commands to the terminal.
+ * It does so for a pipe too, which often ends on a terminal. Only a `Buffer` that does not go to a terminal is written unchanged.
+ */
+export function withPrintableOutput(io: Io): Io {
+  return {
+    env: io.env,
+    get display() {
+      return io.display;
+    },
+    ...(io.signal && { signal: io.signal }),
+    print: (text) =>
+      io.print(typeof text === 'string' || isTerminal(io.display) ? printable(text.toString()) : text),
+    printError: (text) => io.printError(printable(text)),
+    progress: (text, work) => io.progress(text, work),
+    stopSignal: () => io.stopSignal(),
+  };
+}
+
+/** Makes one line of a text, with one column for each control character, so that it can be measured and put into a table. */
 export function stripControlChars(text: string): string {
-  return text.replaceAll(/\p{Cc}/gu, (character) =>
+  return replaceControlChars(text, (character) =>
     character === '\t' || character === '\n' ? ' ' : '\u{fffd}',
   );
 }

@@ -1,6 +1,6 @@
 /** Converts configuration files, also those written for Consul, to YAML with the same meaning; and those of Gatus to targets. */
 import { basename, extname } from 'node:path';
-import { stringify } from 'yaml';
+import { Document } from 'yaml';
 import { isDuration, nameOf, unwrap } from '../../proto/schema/definitions/decode.ts';
 import { checkInput, serviceInput } from '../../proto/schema/definitions.ts';
 import { durationFromNanoseconds, formatDuration } from '../../proto/text/duration.ts';
@@ -10,6 +10,7 @@ import { readTree } from './load.ts';
 import { type Problem, Problems } from './problems.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
 import { toPlain } from './sources/source-tree.ts';
+import { yamlText } from './yaml-text.ts';
 
 export interface ConvertedFile {
   /** Name of the input with the extension `.yaml`. */
@@ -73,7 +74,7 @@ function convert(file: ConfigFile, problems: Problems): string | undefined {
 
 /** Long values stay on one line. */
 export function toYaml(value: unknown): string {
-  return stringify(value, { lineWidth: 0 });
+  return yamlText(new Document(value));
 }
 
 /** Writes the keys as the schema does, and durations with a unit: in JSON they may be numbers of nanoseconds. */

@@ -33,7 +33,7 @@ export async function readServerList(
 /** Rejects with the error of the disk. */
 export function writeServerList(disk: Disk, directory: string, addresses: readonly string[]): Promise<void> {
   const text = Buffer.from(formatServerList(addresses));
-  return writeFileAtomically(disk, filesIn(directory).servers, text, { mode: 0o600 });
+  return writeFileAtomically(disk, filesIn(directory).servers, text);
 }
 
 /**

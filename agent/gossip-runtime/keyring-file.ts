@@ -25,7 +25,7 @@ export async function loadKeyring(
 export async function saveKeyring(disk: Disk, path: string, keyring: Keyring): Promise<void> {
   await disk.makeFolder(dirname(path));
   const content = { keys: keyring.keys.map(keyToBase64), version: keyring.version };
-  await writeJsonAtomically(disk, path, withChecksum(content), { mode: 0o600 });
+  await writeJsonAtomically(disk, path, withChecksum(content));
 }
 
 /** `keys` are base64. Throws BAD_REQUEST for an invalid key. */

@@ -102,7 +102,7 @@ export class SerfSnapshotFile {
         const text = this.#left
           ? leaveLine
           : withChecksumLine(writeSnapshot({ alive: this.#alive, clocks: clocks() }));
-        return writeFileAtomically(disk, path, Buffer.from(text), { mode: 0o600 });
+        return writeFileAtomically(disk, path, Buffer.from(text));
       })
       .catch((error: unknown) => onError(`cannot write the gossip snapshot ${path}: ${messageOf(error)}`));
   }

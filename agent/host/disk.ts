@@ -1,6 +1,8 @@
 /**
  * The real disk. Node has four threads for files and DNS lookups together. At most three disk operations run at the same time, so
  * that a disk that hangs does not block the rest of the agent.
+ *
+ * New files have mode 0600 and new folders 0700, because many have secrets. The umask is not used for that: scripts would inherit it.
  */
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -16,6 +18,7 @@ const open = promisify(fs.open);
 const close = promisify(fs.close);
 const read = promisify(fs.read);
 const write = promisify(fs.write);
+const fchmod = promisify(fs.fchmod);
 const fsync = promisify(fs.fsync);
 const fdatasync = promisify(fs.fdatasync);
 
@@ -29,7 +32,9 @@ export class RealDisk implements Disk {
     // The kernel flushes within the write call, which saves a second call through the thread pool. Measured with writes of 300
     // bytes: 0.17 ms instead of 0.19 ms, and a larger difference under load.
     if (options.durable) flags |= fs.constants.O_DSYNC;
-    const fd = await this.#operations.run(() => open(path, flags, options.mode ?? 0o644));
+    const { mode = 0o600 } = options;
+    const fd = await this.#operations.run(() => open(path, flags, mode));
+    if (options.create) await this.#setMode(() => fchmod(fd, mode));
     return new RealFile(fd, path, this.#operations);
   }
 
@@ -54,13 +59,19 @@ export class RealDisk implements Disk {
     if (parent !== path) await this.makeFolder(parent);
     // One level at a time, because Node's recursive mkdir never returns for some paths in /proc.
     try {
-      await this.#operations.run(() => fs.promises.mkdir(path));
+      await this.#operations.run(() => fs.promises.mkdir(path, 0o700));
+      await this.#setMode(() => fs.promises.chmod(path, 0o700));
     } catch (error) {
       // Another process may have created it.
       if (!(await this.#isFolder(path))) throw error;
     }
     // Otherwise a power loss can remove the new folder with all synced files in it.
     await this.syncFolder(parent);
+  }
+
+  /** Adds the permissions that the umask has removed. An error is ignored, because some file systems have no modes. */
+  #setMode(change: () => Promise<void>): Promise<void> {
+    return this.#operations.run(change).catch(() => {});
   }
 
   async #isFolder(path: string): Promise<boolean> {

@@ -217,8 +217,7 @@ export class FallbackDisk implements Disk {
     for (const path of this.#inMemory) {
       const bytes = (await this.#memory.readFile(path)) ?? new Uint8Array(0);
       try {
-        // Some files contain secrets.
-        await writeFileAtomically(this.#real, path, bytes, { mode: 0o600 });
+        await writeFileAtomically(this.#real, path, bytes);
       } catch (error) {
         await this.#real.remove(`${path}.tmp`).catch(() => {});
         throw error;

@@ -38,6 +38,8 @@ export interface HttpContext {
   readonly facts: AgentFacts;
   /** The current configuration: a reload may change it. */
   config(): AgentConfig;
+  /** The secrets that this agent knows, for `redactor`. */
+  secrets(): readonly string[];
   /** Another object after each reload; null without an HTTPS listener. */
   httpsCertificates(): HttpsCertificates | null;
   /** Null: access control is off. */

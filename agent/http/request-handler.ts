@@ -1,6 +1,8 @@
 /** The rules for every path of the API: access, methods, bodies and errors. Routes contain only what is special about them. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { answerChallenge } from './access/agent-proof.ts';
 import { authenticate, authorize, forClient } from './access/authorize.ts';
 import { deniedReason } from './access/blocked-requests.ts';
 import { otherSiteReason } from './access/browser-check.ts';
@@ -71,6 +73,7 @@ export class RequestHandler {
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     this.#active.add(response);
+    if (!this.#readOnly) answerChallenge(request, response, () => this.#context.config());
     const target = parseTarget(request.url ?? '');
     const send = (result: ApiResponse<unknown>) =>
       sendResponse(request, response, result, this.#headers, target.query.has('pretty'), this.#context.clock);

@@ -86,7 +86,7 @@ export class LocalRuntime {
     this.#savedMs = store.value('saved-at');
     this.lastRanMs = this.#savedMs.read() ?? rows.read()?.savedMs ?? 0;
     this.#logger = logger;
-    this.#refused = store.value('refused-records', { mode: 0o600 });
+    this.#refused = store.value('refused-records');
     this.#states = store.value<readonly SavedCheck[]>('checks');
     this.state = new LocalState(
       { wallMs: () => clock.wallMs(), record: (draft) => this.record(draft) },
@@ -142,8 +142,7 @@ export class LocalRuntime {
         `the journal was corrupt, and changes that the servers do not have are lost: ${journal.damage.reason}`,
       );
     }
-    // Definitions may contain tokens.
-    const registrations = new Registrations(store.value<ApiRegistrations>('registrations', { mode: 0o600 }));
+    const registrations = new Registrations(store.value<ApiRegistrations>('registrations'));
     return new LocalRuntime(ports, {
       store,
       rows,

@@ -22,7 +22,6 @@ const suffix = '.state.json';
 
 interface Entry {
   value: unknown;
-  readonly mode: number;
   /** The file has an older value. */
   isDue: boolean;
   timer: Timer | null;
@@ -76,11 +75,11 @@ export class PersistedValues {
     return store;
   }
 
-  /** `key` may have lower-case letters, digits and dashes. `mode` is that of the file; default 0o644. */
-  value<T>(key: string, { mode = 0o644 }: { readonly mode?: number } = {}): StoredValue<T> {
+  /** `key` may have lower-case letters, digits and dashes. */
+  value<T>(key: string): StoredValue<T> {
     assert(/^[a-z0-9-]+$/.test(key), `"${key}" is a file name`);
     assert(!this.#entries.has(key), `"${key}" has one owner`);
-    const entry: Entry = { value: this.#found.get(key), mode, isDue: false, timer: null, writing: null };
+    const entry: Entry = { value: this.#found.get(key), isDue: false, timer: null, writing: null };
     this.#entries.set(key, entry);
     return {
       read: () => entry.value as T | undefined,
@@ -122,9 +121,7 @@ export class PersistedValues {
   #write(key: string, entry: Entry): Promise<void> {
     entry.isDue = false;
     const path = `${this.#folder}/${key}${suffix}`;
-    entry.writing = writeFileAtomically(this.#disk, path, partsWithChecksum(entry.value), {
-      mode: entry.mode,
-    })
+    entry.writing = writeFileAtomically(this.#disk, path, partsWithChecksum(entry.value))
       .then(
         () => {
           this.#failing = false;

@@ -15,6 +15,8 @@ export interface ServerContext {
   readonly config: AgentConfig;
   /** The configuration after the last reload. */
   currentConfig(): AgentConfig;
+  /** The secrets that the agent knows, for `redactor`. */
+  secrets(): readonly string[];
   readonly identity: AgentIdentity;
   readonly folder: DataFolder;
   readonly disk: Disk;

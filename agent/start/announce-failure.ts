@@ -12,11 +12,11 @@ const broadcastMsMax = 1_500;
 
 /** Never rejects. If the tag does not arrive, the members find the failure as after a crash. */
 export async function announceFailure(
-  { host, current, logger }: AgentContext,
+  { host, secrets, logger }: AgentContext,
   gossip: GossipMembership,
   failure: unknown,
 ): Promise<void> {
-  const text = oneLine(redactor(current.config.secrets)(messageOf(failure))) || 'unknown error';
+  const text = oneLine(redactor(secrets.current())(messageOf(failure))) || 'unknown error';
   const { read } = new TextEncoder().encodeInto(text, new Uint8Array(reasonBytesMax));
   const sent = new AbortController();
   gossip

@@ -44,7 +44,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
   const keyRotation = new KeyRotation({
     clock,
     random,
-    saved: local.store.value<SavedRotation | null>('key-rotation', { mode: 0o600 }),
+    saved: local.store.value<SavedRotation | null>('key-rotation'),
     keys: (operation, key) => gossip.keys(operation, key),
     members: () => gossip.members(),
     isEnrolled: config.enrollment !== null,
@@ -89,6 +89,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
       startedAtMs: clock.wallMs(),
     },
     config: () => current.config,
+    secrets: context.secrets.current,
     userEvents: gossipEvents.userEvents,
     localEvents: gossipEvents.localEvents,
     checkEventCounts: () => gossipEvents.checkEvents.counts(),

@@ -4,6 +4,7 @@ import type { Handlers } from '../../proto/rpc/client.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { nameConflictAdvice } from '../enrollment/advice.ts';
+import { keyToBase64 } from '../gossip/keyring.ts';
 import { GossipEvents } from '../gossip-events/gossip-events.ts';
 import { GossipThreadMessages } from '../gossip-events/gossip-messages.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
@@ -67,6 +68,7 @@ export async function startCluster(
   const keyringPath = keyringPathOf(context);
   const rpcKeys = new RpcKeys(await loadKeyring(disk, keyringPath, context.keys));
   const keys = () => rpcKeys.current().keys;
+  context.secrets.add(() => keys().map(keyToBase64));
   const savedServers = new SavedServers(local.store.value<readonly KnownServer[]>('servers'), datacenter);
   const token = () => agentTokens?.current().agent;
   const nodeId = new OwnNodeId({
@@ -113,6 +115,7 @@ export async function startCluster(
     onBug,
     handlers,
     currentConfig: () => current.config,
+    secrets: context.secrets.current,
     confirmId: (others, onWait) => nodeId.confirm(others, onWait),
     onIdInUse: () => nodeId.check.askSoon(),
     hasTriedToJoin: () => retryJoin.hasTried,

@@ -16,6 +16,7 @@ import type { startHttp } from '../http/server.ts';
 import type { AgentLogger } from '../logger.ts';
 import type { StartServer } from '../server-client/embedded-server.ts';
 import { agentIdentity } from '../sync/agent-identity.ts';
+import { KnownSecrets } from './known-secrets.ts';
 import { RunningParts } from './running-parts.ts';
 
 /** The host as the agent uses it. */
@@ -58,6 +59,7 @@ export interface AgentOptions {
 
 export interface AgentContext extends AgentOptions {
   readonly current: CurrentConfig;
+  readonly secrets: KnownSecrets;
   readonly identity: AgentIdentity;
   readonly running: RunningParts;
   readonly onBug: (error: unknown, where: string) => void;
@@ -65,9 +67,13 @@ export interface AgentContext extends AgentOptions {
 
 export function agentContext(options: AgentOptions): AgentContext {
   const { config, folder, logger } = options;
+  const current = new CurrentConfig(config);
+  const secrets = new KnownSecrets();
+  secrets.add(() => current.config.secrets);
   return {
     ...options,
-    current: new CurrentConfig(config),
+    current,
+    secrets,
     identity: agentIdentity(config, folder.meta.nodeId),
     running: new RunningParts(options),
     onBug: (error, where) => {

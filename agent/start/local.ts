@@ -42,7 +42,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
   const apiPorts = new Set<number>();
   const checkHost = completeCheckHost(host, rpc, (id) => local.services.tokenOf(id));
   const guarded = guardedCheckTypes(checkHost, config.appliedChecks, apiPorts);
-  const checkTypes = redactCheckOutput(guarded, () => current.config.secrets);
+  const checkTypes = redactCheckOutput(guarded, context.secrets.current);
   const local: LocalRuntime = await LocalRuntime.open({
     config,
     disk,
@@ -62,8 +62,9 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
       ? null
       : new AgentTokens(
           () => current.config.aclTokens,
-          config.acl.keepsTokens ? local.store.value('acl-tokens', { mode: 0o600 }) : null,
+          config.acl.keepsTokens ? local.store.value('acl-tokens') : null,
         );
+  if (agentTokens !== null) context.secrets.add(() => agentTokens.setSecrets());
   const applied = await AppliedWork.open({
     clock,
     random,
@@ -76,8 +77,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
       bytesMax: current.config.checkOutputBytesMax,
       discard: current.config.discardCheckOutput,
     }),
-    // Definitions may contain passwords.
-    stored: local.store.value('applied', { mode: 0o600 }),
+    stored: local.store.value('applied'),
     onRun: (report) => local.services.values.record(report),
     setFleetChecks: (checks) => local.services.setApplied(checks),
   });

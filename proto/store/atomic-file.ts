@@ -11,7 +11,7 @@ export async function writeFileAtomically(
   const temporary = `${path}.tmp`;
   // A temporary file left by a crash may have other permissions.
   await disk.remove(temporary);
-  const file = await disk.open(temporary, { create: true, exclusive: true, mode: options.mode ?? 0o644 });
+  const file = await disk.open(temporary, { create: true, exclusive: true, ...options });
   try {
     let position = 0;
     for (const bytes of content instanceof Uint8Array ? [content] : content) {
@@ -32,11 +32,6 @@ export async function readJson(disk: Disk, path: string): Promise<unknown> {
   return bytes === undefined ? undefined : JSON.parse(Buffer.from(bytes).toString('utf8'));
 }
 
-export async function writeJsonAtomically(
-  disk: Disk,
-  path: string,
-  value: unknown,
-  options: { readonly mode?: number } = {},
-): Promise<void> {
-  await writeFileAtomically(disk, path, Buffer.from(`${JSON.stringify(value, null, 2)}\n`), options);
+export async function writeJsonAtomically(disk: Disk, path: string, value: unknown): Promise<void> {
+  await writeFileAtomically(disk, path, Buffer.from(`${JSON.stringify(value, null, 2)}\n`));
 }

@@ -1,4 +1,5 @@
 /** Hides secrets in text from outside: the output of a check and the answer of a receiver may repeat what they were sent. */
+import { ownSecrets } from './own-secrets.ts';
 
 const replacement = '(hidden)';
 /** Shorter values occur in most texts. */
@@ -17,10 +18,10 @@ export type Redact = (text: string, cuts?: RegExp) => string;
 
 type Range = readonly [start: number, end: number];
 
-/** Hides the secrets in upper or lower case, in base64, and with the escapes of URLs, JSON and HTML. Also hides passwords in all URLs. */
+/** Hides the secrets in upper or lower case, in base64, and with the escapes of URLs, JSON and HTML. Also hides passwords in all URLs, and what `hideOwnSecrets` hides. */
 export function redactor(allSecrets: readonly string[]): Redact {
   const secrets = allSecrets.map((secret) => secret.trim()).filter(({ length }) => length >= secretCharsMin);
-  if (secrets.length === 0) return hideUrlPasswords;
+  if (secrets.length === 0) return (text) => hideUrlPasswords(hideOwnSecrets(text));
   const forms = new Set(
     secrets.flatMap((secret) => [secret, decode(secret).text, base64(secret)]).map(foldCase),
   );
@@ -29,6 +30,11 @@ export function redactor(allSecrets: readonly string[]): Redact {
     const fragments = cuts === undefined ? [] : nextToCuts(text, cuts, secrets);
     return hideUrlPasswords(hide(text, [...find(text, wanted, encodingsMax), ...fragments]));
   };
+}
+
+/** Hides the secrets that rollcall makes itself, by their form: see `own-secrets.ts`. */
+export function hideOwnSecrets(text: string): string {
+  return hide(text, find(text, [], encodingsMax));
 }
 
 /** `http://user:***@host/`, as in Go. */
@@ -47,8 +53,10 @@ function foldCase(text: string): string {
 }
 
 function find(text: string, wanted: readonly string[], encodings: number): Range[] {
-  const folded = foldCase(text);
-  const ranges: Range[] = [];
+  const folded = wanted.length === 0 ? '' : foldCase(text);
+  const ranges = [...text.matchAll(ownSecrets)].map(
+    ({ index, 0: found }): Range => [index, index + found.length],
+  );
   for (const form of wanted) {
     for (let at = folded.indexOf(form); at !== -1; at = folded.indexOf(form, at + form.length)) {
       const end = at + form.length;

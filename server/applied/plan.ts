@@ -1,8 +1,8 @@
 /** Compares the definitions of an `apply` with the stored ones, and makes the command that stores them. */
 
-import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../proto/errors.ts';
+import { hostRandom } from '../../proto/host-random.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';
 import { appliedKinds } from '../../proto/schema/constants.ts';
 import {
@@ -15,6 +15,7 @@ import {
 import { type AppliedSource, appliedMax } from '../../proto/schema/rpc/applied.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { makeSecret } from '../../proto/text/own-secrets.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { type AppliedRow, cronCheckId } from '../fsm/applied-state.ts';
 import { type Definitions, type PutDefinition, takenName } from '../fsm/commands/applied.ts';
@@ -152,7 +153,7 @@ function putOf({ kind, source, definition, before }: Given): PutDefinition {
   return {
     ...common,
     node: { address: '', meta, checks: [check] },
-    ...(!isSame && { schedule: { secret: randomUUID() } }),
+    ...(!isSame && { schedule: { secret: makeSecret(hostRandom()) } }),
   };
 }
 

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { makeLogger } from '../../agent/logger.ts';
+import { hostRandom } from '../../proto/host-random.ts';
+import { makeSecret } from '../../proto/text/own-secrets.ts';
 
 function written(logJson: boolean) {
   const lines: string[] = [];
@@ -45,3 +47,18 @@ test('the log level can be changed', () => {
   expect(lines).toHaveLength(1);
   expect(lines[0]).toContain('debug now');
 });
+
+test.each([false, true])(
+  'with JSON %s, a line has no secret of rollcall and no control character',
+  (logJson) => {
+    const { lines, logger } = written(logJson);
+    const secret = makeSecret(hostRandom());
+    // In JSON, the escape of the first character ends with the first digit of a secret.
+    logger.error(`error in /v1/ping/${secret} \u009b\u202e`, {
+      a: [secret],
+      b: `\u0005${secret.slice(1, 12)}`,
+    });
+    expect(lines[0]).toMatch(/^[ -~]*error in \/v1\/ping\/\(hidden\)[ -~]*\n$/);
+    expect(lines[0]).toContain('["(hidden)"]');
+  },
+);

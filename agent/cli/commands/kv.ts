@@ -17,7 +17,7 @@ import {
 import type { Query } from '../http-api.ts';
 import { formatExport, importEntries, parseExport } from '../kv/export-file.ts';
 import { decodeBase64, keyPath, type Pair, readKeys } from '../kv/keys.ts';
-import { Exit, exitFailed, exitUsage, type Io, isTerminal, stripControlChars } from '../terminal.ts';
+import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 
 type Switches<Name extends string> = { readonly [Key in Name]?: boolean };
 type GetOptions = SharedOptions &
@@ -134,12 +134,9 @@ function details({ CreateIndex, Flags, Key, LockIndex, ModifyIndex, Session = '-
   return fields.map(([name, field]) => `${name.padEnd(17)}${field}`).join('\n');
 }
 
-/** A pipe gets the exact bytes. A terminal must not get the control characters that others have written. */
+/** As a `Buffer`, so that a pipe gets the exact bytes. */
 function printLines(io: Io, lines: ReadonlyArray<string | Buffer>): Promise<void> {
-  const bytes = Buffer.concat(lines.flatMap((line) => [Buffer.from(line), Buffer.from('\n')]));
-  return io.print(
-    isTerminal(io.display) ? `${bytes}`.replace(/[^\r\n\t]+|\r(?!\n)/g, stripControlChars) : bytes,
-  );
+  return io.print(Buffer.concat(lines.flatMap((line) => [Buffer.from(line), Buffer.from('\n')])));
 }
 
 async function put(key: string, data: string, options: WriteOptions, io: Io): Promise<void> {

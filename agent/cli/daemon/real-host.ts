@@ -1,4 +1,5 @@
 /** Clock, randomness, disk, network and check types of this host. With `--dev` the disk is in memory. */
+
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { realCheckHost } from '../../../checks/host/real-check-host.ts';
@@ -16,6 +17,7 @@ import { RealDisk } from '../../host/disk.ts';
 import { FallbackDisk } from '../../host/fallback-disk.ts';
 import { folderLock } from '../../host/folder-lock.ts';
 import { MemoryDisk } from '../../host/memory-disk.ts';
+import { makeDataDirPrivate } from '../../host/private-data-dir.ts';
 import { startHttp } from '../../http/server.ts';
 import type { AgentHost } from '../../start/context.ts';
 import type { TlsReloader } from './tls-reloader.ts';
@@ -43,6 +45,9 @@ export async function openHost(
     ...(lock === undefined ? {} : { lock }),
     ...(config.nodeId === null ? {} : { nodeId: config.nodeId }),
   });
+  // After `open`, which refuses a directory that has the files of somebody else.
+  const warning = config.dataDir === null ? null : await makeDataDirPrivate(config.dataDir);
+  if (warning !== null) logger.warn(warning);
   const checkHost = openCheckHost(folder, logger);
   const host = {
     clock,

@@ -20,7 +20,7 @@ const loadPortTest = lazyImport(() => import('../../doctor/test-ports.ts'));
 
 /** The code of the receivers, with undici, is only loaded by servers that use it. */
 async function loadHost(context: ServerContext) {
-  return (await import('./receiver-host.ts')).realReceiverHost(() => context.currentConfig().secrets);
+  return (await import('./receiver-host.ts')).realReceiverHost(() => context.secrets());
 }
 
 function realReceivers(context: ServerContext): Pick<NotifyPorts, 'makeReceiver' | 'ping'> {

@@ -2,16 +2,19 @@
  * What `rollcall init` and `rollcall enroll` write. Each file is replaced atomically, and the configuration is the last one, so a
  * run that was interrupted leaves no agent that starts with a part of its keys, and the next run continues with the same ones.
  */
-import { generateKeyPairSync, randomUUID } from 'node:crypto';
+
+import { generateKeyPairSync } from 'node:crypto';
 import { access, chmod, constants, mkdir, readFile, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import type { Role } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { hostRandom } from '../../../proto/host-random.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
 import { writeFileAtomically } from '../../../proto/store/atomic-file.ts';
 import { inspectDataDir } from '../../../proto/store/data-dir.ts';
 import { writeError } from '../../../proto/store/disk-errors.ts';
+import { makeSecret } from '../../../proto/text/own-secrets.ts';
 import { existingFolder } from '../../doctor/rights.ts';
 import {
   adminTokenNames,
@@ -22,6 +25,7 @@ import {
 } from '../../enrollment/files.ts';
 import { RealDisk } from '../../host/disk.ts';
 import { folderLock } from '../../host/folder-lock.ts';
+import { makeDataDirPrivate } from '../../host/private-data-dir.ts';
 
 export interface HostSecrets {
   /** The private key, as PEM. */
@@ -75,12 +79,14 @@ export class HostFiles {
     return (await this.#as(this.dataDir, () => inspectDataDir(this.#disk, this.dataDir)))?.nodeId ?? '';
   }
 
-  /** Creates the directories, and runs `work` while no other `init` or `enroll` uses them. */
+  /** Creates the directories, and runs `work` while no other `init` or `enroll` uses them. Call it after `clusterId`, which refuses a foreign directory. */
   async locked<T>(work: () => Promise<T>): Promise<T> {
     // The service must be able to read the configuration, whatever the umask of its administrator is.
     await this.#makeFolder(this.configDir, 0o755);
     await this.#makeFolder(this.dataDir, 0o700);
     await this.#makeFolder(this.paths.directory, 0o700);
+    // If that fails, the new files are private all the same, and the agent warns when it starts.
+    await this.#as(this.dataDir, () => makeDataDirPrivate(this.dataDir));
     const release = await folderLock.acquire(this.paths.directory);
     try {
       return await work();
@@ -102,10 +108,9 @@ export class HostFiles {
   async write(path: string, text: string, mode = 0o600): Promise<void> {
     const before = await this.read(path);
     if (before === text.trimEnd()) return;
-    await this.#change(path, async () => {
-      await writeFileAtomically(this.#disk, path, Buffer.from(`${text.trimEnd()}\n`), { mode });
-      await chmod(path, mode);
-    });
+    await this.#change(path, () =>
+      writeFileAtomically(this.#disk, path, Buffer.from(`${text.trimEnd()}\n`), { mode }),
+    );
     if (before === null) this.#created.push(path);
   }
 
@@ -133,8 +138,8 @@ export class HostFiles {
   async secrets(role: Role): Promise<HostSecrets> {
     const { paths } = this;
     const key = await this.readOrCreate(paths.key, generateKey);
-    const hashOf = async (path: string) => hashSecret(await this.readOrCreate(path, randomUUID));
-    const recovery = await this.readOrCreate(paths.recoveryToken, randomUUID);
+    const hashOf = async (path: string) => hashSecret(await this.readOrCreate(path, generateToken));
+    const recovery = await this.readOrCreate(paths.recoveryToken, generateToken);
     await this.write(join(this.configDir, recoveryTokenName), recovery);
     const secretHashes = {
       agent: await hashOf(paths.agentToken),
@@ -194,6 +199,10 @@ export class HostFiles {
 
 function isInside(path: string, folder: string): boolean {
   return !/^\.\.(\/|$)/.test(relative(folder, path));
+}
+
+function generateToken(): string {
+  return makeSecret(hostRandom());
 }
 
 function generateKey(): string {

@@ -1,30 +1,52 @@
 /**
  * The tokens that `rollcall init` and `rollcall enroll` leave in the configuration directory for the person who ran them, and how
- * commands find them. A token is sent only to the address of the agent that it was made for: any other agent could keep it.
+ * commands find them. A token is found only for the address of the agent that it was made for, and `own-agent.ts` verifies that this
+ * agent is the one that listens there: any other program could keep the token.
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { mkdir, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { adminTokenNames, enrollmentFileName, recoveryTokenName } from '../../enrollment/files.ts';
 import { defaultHttpAddress } from '../http-api.ts';
-import type { Io } from '../terminal.ts';
+import { Exit, exitFailed, type Io } from '../terminal.ts';
+import type { OwnAgent } from './own-agent.ts';
 
 export const defaultConfigDir = '/etc/rollcall.d';
 
 /** `recovery` works only for the agent itself, but also while no server answers. */
 export type LocalToken = 'admin' | 'recovery';
 
-/** `base` is the URL of the agent. '' if there is no such token, or this user may not read it. */
-export function findLocalToken(kind: LocalToken, base: string, { env }: Pick<Io, 'env'>): string {
+/**
+ * `base` is the URL of the agent. Undefined if there is no such token, or this user may not read it: the request is then sent without a
+ * token, and its error says how to give one. Throws `Exit` if the recovery token, without which the agent cannot be verified, is unreadable.
+ */
+export function findLocalToken(
+  kind: LocalToken,
+  base: string,
+  { env }: Pick<Io, 'env'>,
+): { readonly token: string; readonly ownAgent: OwnAgent } | undefined {
   const names = kind === 'recovery' ? [recoveryTokenName] : Object.values(adminTokenNames);
-  for (const path of configDirsOf(base, env).flatMap((folder) => names.map((name) => join(folder, name)))) {
-    try {
-      return readFileSync(path, 'utf8').trim();
-    } catch {
-      // The request is then sent without a token, and its error says how to give one.
+  for (const folder of configDirsOf(base, env)) {
+    for (const name of names) {
+      const token = readToken(join(folder, name));
+      if (token === '') continue;
+      const configDir = realpathSync(folder);
+      const recoveryToken = readToken(join(folder, recoveryTokenName));
+      if (recoveryToken !== '') return { token, ownAgent: { configDir, recoveryToken } };
+      const text = `cannot read ${join(configDir, recoveryTokenName)}, which is needed to verify the agent before ${name} is sent: use sudo, or set --token-file`;
+      throw new Exit(exitFailed, text);
     }
   }
-  return '';
+  return undefined;
+}
+
+/** '' if the file cannot be read. */
+function readToken(path: string): string {
+  try {
+    return readFileSync(path, 'utf8').trim();
+  } catch {
+    return '';
+  }
 }
 
 /** The configuration directory of the enrolled agent of this host that has the URL `base`; undefined if there is none. */

@@ -69,9 +69,7 @@ export async function openOwnCertificate(
 
 /** Not on the disk of the agent, which continues in memory when it is full: the next start needs this file. */
 function storeCertificate(path: string, certificate: string): Promise<void> {
-  return writeFileAtomically(new RealDisk(), path, Buffer.from(certificate), { mode: 0o600 }).catch(
-    (error) => {
-      throw writeError(path, error);
-    },
-  );
+  return writeFileAtomically(new RealDisk(), path, Buffer.from(certificate)).catch((error) => {
+    throw writeError(path, error);
+  });
 }

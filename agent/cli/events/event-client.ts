@@ -27,13 +27,11 @@ async function fetchAnyPort(
   url: string,
   { method = 'GET', headers, body, signal }: RequestInit = {},
 ): Promise<Response> {
-  const { request } = await import('undici');
-  const response = await request(url, {
+  const response = await api.send(url, {
     method: method as 'GET',
-    dispatcher: await api.dispatcher(),
     headers: headers as Record<string, string>,
     body: (body as string | undefined) ?? null,
-    signal: signal ?? null,
+    signal: signal ?? undefined,
     // The client has its own timeouts.
     headersTimeout: 0,
     bodyTimeout: 0,

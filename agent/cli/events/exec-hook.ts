@@ -1,9 +1,11 @@
 /** Runs the command of `--exec` for one event, with the event as JSON on standard input. */
+
 import { startProcess } from '../../../checks/host/process/start-process.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
+import { escapeControlChars } from '../../../proto/text/control-chars.ts';
 
 /** `rollcall events` without `--exec` does not need it. Loading fails without free file descriptors. */
 const loadExeca = lazyImport(() => import('execa'));
@@ -29,7 +31,8 @@ export async function runEventCommand(
   if (loaded instanceof Error) return notStarted(loaded);
   const { child, error } = await startProcess(() =>
     loaded.execa('/bin/sh', ['-c', command], {
-      input: `${JSON.stringify(event)}\n`,
+      // The command may print its input.
+      input: `${escapeControlChars(JSON.stringify(event))}\n`,
       stdout: 'inherit',
       stderr: 'inherit',
       env: { ROLLCALL_OFFSET: offset, ROLLCALL_KIND: event.Kind },

@@ -1,5 +1,6 @@
 /** Colors of status words on a terminal. */
 import { styleText } from 'node:util';
+import { ownSequences } from './own-sequences.ts';
 
 const styles: Readonly<Record<string, Parameters<typeof styleText>[0]>> = {
   passing: 'green',
@@ -25,5 +26,7 @@ export function paintStatus(status: string, text = status): string {
 
 /** The caller knows whether the output has colors. */
 export function paint(style: Parameters<typeof styleText>[0], text: string): string {
-  return styleText(style, text, { validateStream: false });
+  // Only the sequences around the text are ours.
+  const [before, after] = ownSequences(styleText(style, ' ', { validateStream: false })).split(' ');
+  return `${before}${text}${after}`;
 }

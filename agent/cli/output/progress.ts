@@ -1,4 +1,5 @@
 /** One line on a terminal that says what a command waits for, and for how long. Short work shows nothing. */
+import { printable } from './own-sequences.ts';
 import { cutEnd } from './width.ts';
 
 /** A function is called for each redraw, so that its text can have a count. */
@@ -43,7 +44,7 @@ export class ProgressLine {
     if (elapsedMs < delayMs) return;
     const frame = frames[Math.floor(elapsedMs / frameMs) % frames.length];
     const line = `${frame} ${typeof text === 'string' ? text : text()} (${Math.round(elapsedMs / 1_000)}s)`;
-    this.#stream.write(clearLine + cutEnd(line, (this.#stream.columns || 80) - 1));
+    this.#stream.write(clearLine + cutEnd(printable(line), (this.#stream.columns || 80) - 1));
     this.#isShown = true;
   }
 }

@@ -1,5 +1,6 @@
 /** Redraws the whole terminal. Uses its second screen, so that the shell's output is there again afterwards. */
 import type { Io } from '../terminal.ts';
+import { ownSequences } from './own-sequences.ts';
 
 export interface Screen {
   /** Lines that do not fit are left out, and the last line says how many. */
@@ -7,7 +8,7 @@ export interface Screen {
   close(): Promise<void>;
 }
 
-const csi = '\u001b[';
+const csi = ownSequences('\u001b[');
 /** Second screen, no cursor, and no line breaks in long lines. */
 const enter = `${csi}?1049h${csi}?25l${csi}?7l`;
 const leave = `${csi}?7h${csi}?25h${csi}?1049l`;

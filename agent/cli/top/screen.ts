@@ -1,5 +1,7 @@
 /** Connects the view of `rollcall top` to the terminal. terminal-kit knows the keys and control sequences of each kind of terminal. */
+
 import terminalKit from 'terminal-kit';
+import { printable } from '../output/own-sequences.ts';
 import type { Io } from '../terminal.ts';
 import type { ClusterData } from './cluster-data.ts';
 import { TopView } from './view.ts';
@@ -23,7 +25,7 @@ export async function showTop(data: ClusterData, quit: AbortController, io: Io):
         .styleReset()
         .eraseLine();
       // Outputs of checks may contain terminal-kit's markup, such as `^r` and `%s`.
-      terminal.noFormat(line);
+      terminal.noFormat(printable(line));
     }
     shown = lines;
   };

@@ -1,7 +1,10 @@
 /** Converts the files of Gatus to one file for `rollcall apply`. What is not translated becomes a warning, and a comment in that file. */
+
 import { Document, isScalar, visit, type YAMLSeq } from 'yaml';
+import { replaceControlChars } from '../../../proto/text/control-chars.ts';
 import type { Problems } from '../problems.ts';
 import { type Place, placeOfKey, type SourceNode, toPlain, valueAt } from '../sources/source-tree.ts';
+import { yamlText } from '../yaml-text.ts';
 import {
   type DefaultAlerts,
   type Translation,
@@ -142,7 +145,7 @@ function summaryOf(items: readonly Item[]): string[] {
 
 function toYaml(items: readonly Item[], header: readonly string[]): string {
   const comment = (lines: readonly string[]) =>
-    lines.map((line) => ` ${line.replace(/\p{Cc}/gu, ' ')}`).join('\n');
+    lines.map((line) => ` ${replaceControlChars(line, () => ' ')}`).join('\n');
   const document = new Document({});
   const names = uniqueNames(items);
   for (const [index, { list, keys, notes }] of items.entries()) {
@@ -157,5 +160,5 @@ function toYaml(items: readonly Item[], header: readonly string[]): string {
     },
   });
   document.commentBefore = comment(header);
-  return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+  return yamlText(document, { flowCollectionPadding: false });
 }

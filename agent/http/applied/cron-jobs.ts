@@ -1,13 +1,18 @@
 /** `/v1/cron-jobs`, and the secret URLs to which the jobs report, with the paths and answers of Healthchecks. */
+
 import type { Readable } from 'node:stream';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
 import { reportedLengthMax } from '../../../proto/schema/constants.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
+import { type Redact, redactor } from '../../../proto/text/redact.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, type Route, type RouteContext } from '../route.ts';
 import type { ApiCronJob } from './cron-jobs-schemas.ts';
+
+/** More than is reported, so that a secret is still recognized if the reported part begins in it. */
+const readBytesMax = reportedLengthMax + 8_192;
 
 const pingRoute: Route<never> = {
   access: 'anyone',
@@ -49,11 +54,13 @@ async function paths(
   return json(Object.fromEntries(secrets.map(([name, secret]) => [name, `/v1/ping/${secret}`])));
 }
 
-async function ping(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function ping(request: ApiRequest, { rpc, secrets }: RouteContext): Promise<ApiResponse> {
   const [, secret, last = ''] = /^([\w-]{1,64})(?:\/([^/]*))?$/.exec(request.param) ?? [];
   if (secret === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
   const signal = signalOf(last);
-  await rpc.call('cron.ping', { secret, signal, body: await endOf(request.stream!) });
+  // The log of a script with `set -x` has the URL of the job, and maybe other secrets.
+  const body = await endOf(request.stream!, redactor([secret, ...secrets()]));
+  await rpc.call('cron.ping', { secret, signal, body });
   return text(200, 'OK');
 }
 
@@ -66,12 +73,13 @@ function signalOf(last: string): ParamsOf<'cron.ping'>['signal'] {
 }
 
 /** A job may send its whole log, and its error is at the end. A report is never refused for its size. */
-async function endOf(body: Readable): Promise<string> {
+async function endOf(body: Readable, redact: Redact): Promise<string> {
   let kept = Buffer.alloc(0);
   try {
-    for await (const chunk of body) kept = Buffer.concat([kept, chunk]).subarray(-reportedLengthMax);
+    for await (const chunk of body) kept = Buffer.concat([kept, chunk]).subarray(-readBytesMax);
   } catch {
     throw new ExpectedError('CONNECTION_LOST');
   }
-  return kept.toString('utf8');
+  const redacted = redact(kept.toString('utf8'), kept.length === readBytesMax ? /^/g : undefined);
+  return Buffer.from(redacted).subarray(-reportedLengthMax).toString('utf8');
 }

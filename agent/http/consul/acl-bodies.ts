@@ -1,4 +1,5 @@
 /** Request bodies of `/v1/acl/…`. Loaded with the first request, since the schemas need zod. */
+
 import { z } from 'zod';
 import { anonymousId, anonymousSecret } from '../../../proto/acl/access.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
@@ -7,6 +8,7 @@ import type { Random } from '../../../proto/host.ts';
 import type { Link, TokenInput } from '../../../proto/schema/acl.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { duration } from '../../../proto/schema/definitions/fields.ts';
+import { makeSecret } from '../../../proto/text/own-secrets.ts';
 import { isUuid, makeUuid } from '../../../proto/text/uuid.ts';
 import { parseRules } from '../../acl/parse-rules.ts';
 import { parseJsonBody } from '../body.ts';
@@ -116,7 +118,7 @@ export function parseToken(
     body.secret_id === hiddenSecret || (accessorId === anonymousId && body.secret_id === anonymousSecret);
   const given = isUnchanged ? '' : (body.secret_id ?? '');
   if (given !== '' && !isUuid(given)) throw error500('Invalid Token: SecretID is not a valid UUID');
-  const secret = given || (accessorId === '' ? makeUuid(random) : '');
+  const secret = given || (accessorId === '' ? makeSecret(random) : '');
   return {
     secret,
     token: {

@@ -1,4 +1,5 @@
 /** `/v1/acl/…`: tokens, policies and roles, with Consul's messages. Secrets are shown once, when a token is created. */
+
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
@@ -6,6 +7,7 @@ import type { TokenInput } from '../../../proto/schema/acl.ts';
 import type { AclCommand } from '../../../proto/schema/command.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
+import { makeSecret } from '../../../proto/text/own-secrets.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { secretOf } from '../access/authorize.ts';
 import { error500, rethrowAs500 } from '../consul-errors.ts';
@@ -65,7 +67,7 @@ export const aclRoutes = defineRoutes(schemas, {
 /** Body `{"BootstrapSecret": UUID}` or none. With the secret of an existing management token, nothing changes. */
 async function bootstrap(request: ApiRequest, context: RouteContext): Promise<ApiResponse<BootstrapToken>> {
   const { random, rpc } = context;
-  const secret = (await bodies()).parseBootstrap(request) || makeUuid(random);
+  const secret = (await bodies()).parseBootstrap(request) || makeSecret(random);
   const token: TokenInput = {
     accessorId: makeUuid(random),
     secretHash: hashSecret(secret),

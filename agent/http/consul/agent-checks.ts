@@ -1,9 +1,11 @@
 /** `/v1/agent/check…`: the checks of this host, and the TTL checks that API clients update. */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { checkFields } from '../../../proto/filter/catalog-fields.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { runsPrograms } from '../../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
+import { hideOwnSecrets } from '../../../proto/text/redact.ts';
 import { parseBody, parseDefinition } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
@@ -142,7 +144,7 @@ function isStatus(status: string): status is Status | '' {
 function updateTtl(request: ApiRequest, context: RouteContext, status: Status, output: string): ApiResponse {
   const id = request.required('CheckID missing', 500);
   requireCheckUpdate(request, context, id);
-  const result = context.local.updateTtl(id, status, output);
+  const result = context.local.updateTtl(id, status, hideOwnSecrets(output));
   if (result === 'unknown') throw unknownCheck(id);
   if (result === 'updated') return empty();
   throw error500(`CheckID ${JSON.stringify(id)} does not have associated TTL`);

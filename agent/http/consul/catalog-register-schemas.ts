@@ -1,10 +1,12 @@
 /** Schemas and descriptions of the routes in `catalog-register.ts`. Converts their bodies to commands for the Raft log. */
+
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { type CatalogDefinition, catalogDefinition } from '../../../proto/schema/check-definition.ts';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { mainPort, servicePorts } from '../../../proto/schema/definitions/service-ports.ts';
 import { durationFromNanoseconds, formatDuration } from '../../../proto/text/duration.ts';
+import { hideOwnSecrets } from '../../../proto/text/redact.ts';
 import { parseJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';
@@ -182,7 +184,7 @@ function checkOf(input: z.output<typeof checkInput>, node: string): Register['ch
     name: name || input.id!,
     notes: input.notes ?? '',
     status: input.status || 'critical',
-    output: input.output ?? '',
+    output: hideOwnSecrets(input.output ?? ''),
     serviceId: input.service_id ?? '',
     serviceName: input.service_name ?? '',
     serviceTags: input.service_tags ?? [],

@@ -1,7 +1,9 @@
 /** `/v1/agent/monitor`: the log of this agent as it is written, in the format of Consul. */
+
 import type { ServerResponse } from 'node:http';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/notifier.ts';
+import { escapeControlChars, replaceControlChars } from '../../../proto/text/control-chars.ts';
 import type { LogLevel } from '../../config/agent-config.ts';
 import type { LogRecord } from '../../logger.ts';
 import { authorize } from '../access/authorize.ts';
@@ -73,10 +75,10 @@ function textLine({ level, time, msg, node: _node, ...fields }: LogRecord): stri
   const values = Object.entries(fields).map(([key, value]) => ` ${key}=${JSON.stringify(value)}`);
   const details = values.length === 0 ? '' : `:${values.join('')}`;
   const text = `${time} ${`[${level.toUpperCase()}]`.padEnd(7)} agent: ${msg}${details}`;
-  return `${text.replace(/\p{Cc}/gu, ' ')}\n`;
+  return `${replaceControlChars(text, () => ' ')}\n`;
 }
 
 function jsonLine({ level, time, msg, node: _node, ...fields }: LogRecord): string {
   const line = { '@level': level, '@message': msg, '@module': 'agent', '@timestamp': time, ...fields };
-  return `${JSON.stringify(line)}\n`;
+  return `${escapeControlChars(JSON.stringify(line))}\n`;
 }

@@ -1,8 +1,10 @@
 /** Reads and changes tokens, policies, roles and auth methods, and logs in and out. */
+
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { AclPolicy } from '../../../proto/schema/acl.ts';
 import { aclRpc, type LinkedToken } from '../../../proto/schema/rpc/acl.ts';
+import { makeSecret } from '../../../proto/text/own-secrets.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
@@ -72,7 +74,7 @@ export const aclMethods = defineMethods(aclRpc, {
         );
       }
       const claims = await context.jwts.verify(method, jwt);
-      const secret = makeUuid(context.random);
+      const secret = makeSecret(context.random);
       const token = {
         ...bind(consensus.fsm.state.acl, method, claims, context.datacenter),
         accessorId: makeUuid(context.random),

@@ -6,6 +6,8 @@ import { afterEach } from 'vitest';
 import { withoutProgress } from '../../../agent/cli/output/progress.ts';
 import { run } from '../../../agent/cli/program.ts';
 import { type Display, type Io, OutputClosedError, plainDisplay } from '../../../agent/cli/terminal.ts';
+import type { AgentConfig } from '../../../agent/config/agent-config.ts';
+import { answerChallenge } from '../../../agent/http/access/agent-proof.ts';
 
 export interface Request {
   readonly method: string;
@@ -29,10 +31,18 @@ afterEach(() => {
   for (const cleanup of cleanups.splice(0)) cleanup();
 });
 
-/** Starts an HTTP server. Requests without a reply get status 404. */
-export async function fakeAgent(answer: (request: Request) => Reply | undefined) {
+/** Starts an HTTP server. Requests without a reply get status 404. With `recoveryToken` it proves to be the agent of an enrolled host. */
+export async function fakeAgent(
+  answer: (request: Request) => Reply | undefined,
+  recoveryToken?: () => string,
+) {
   const requests: Request[] = [];
   const server = createServer((incoming, response) => {
+    if (recoveryToken !== undefined && incoming.method === 'OPTIONS') {
+      const config = { enrollment: {}, aclTokens: { agentRecovery: recoveryToken() } } as AgentConfig;
+      answerChallenge(incoming, response, () => config);
+      return void response.end();
+    }
     let body = '';
     incoming.on('data', (chunk) => {
       body += chunk;

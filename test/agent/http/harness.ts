@@ -119,6 +119,7 @@ export async function startApi(
       startedAtMs: Date.UTC(2026, 10, 22),
     },
     config: () => ({ ...agentConfig, ...config }) as AgentConfig,
+    secrets: () => [],
     httpsCertificates: () => listener.https?.certificates() ?? null,
     acl: null,
     agentTokens: null,

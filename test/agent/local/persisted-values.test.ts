@@ -115,20 +115,6 @@ test('after a crash at any step the file has the old or the new value', async ()
   }
 });
 
-test('a file with mode 0600 is readable by its owner only', async () => {
-  const disk = newDisk();
-  const modes: unknown[] = [];
-  const plainOpen = disk.open.bind(disk);
-  disk.open = (path, options) => {
-    modes.push(options?.mode);
-    return plainOpen(path, options);
-  };
-  const { store } = await open(disk);
-  store.value<string>('keyring', { mode: 0o600 }).write('secret');
-  await store.flush();
-  expect(modes).toEqual([0o600]);
-});
-
 test('a failing disk is reported once, and the value is written when the disk works again', async () => {
   const disk = newDisk();
   const errors: unknown[] = [];

@@ -186,8 +186,10 @@ test.runIf(process.geteuid?.() === 0)(
 );
 
 test('commands send the operator token to the agent of this host, and to no other', async () => {
-  const [ours, other] = [await fakeAgent(() => ({ body: [] })), await fakeAgent(() => ({ body: [] }))];
   const host = newHost();
+  const recoveryToken = () => host.files()['recovery.token']!.trim();
+  const ours = await fakeAgent(() => ({ body: [] }), recoveryToken);
+  const other = await fakeAgent(() => ({ body: [] }));
   await host.init('--http-port', ours.address.split(':')[1]!);
   for (const { address } of [ours, other]) await host.command(['join-token', 'list', '--http-addr', address]);
   await host.command(['reload', '--http-addr', ours.address]);

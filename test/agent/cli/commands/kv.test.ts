@@ -43,7 +43,7 @@ test('kv get prints exact bytes into a pipe, and no control characters on a term
   await run(argv, Object.assign(new Terminal(), { print: async (text: unknown) => void printed.push(text) }));
   expect(printed).toEqual([Buffer.from([...bytes, 0x0a])]);
   const terminal = await rollcall(argv, {}, undefined, { columns: 80, rows: 24, colors: false });
-  expect(terminal.out).toBe('\ufffd\ufffd\nA\n');
+  expect(terminal.out).toBe('\ufffd\\u001b\nA\n');
 });
 
 test('a write whose condition does not hold fails with the reason', async () => {

@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
 import { Api } from '../../../../agent/cli/http-api.ts';
+import { printable } from '../../../../agent/cli/output/own-sequences.ts';
 import { widthOf } from '../../../../agent/cli/output/width.ts';
 import { ClusterData } from '../../../../agent/cli/top/cluster-data.ts';
 import { TopView } from '../../../../agent/cli/top/view.ts';
@@ -94,7 +95,7 @@ test('only the rows of the open tab are read, and the servers apply the filter a
 
 test('without a leader the screen says STALE and nothing is green', () => {
   const { data, render } = top();
-  expect(render()).toContain('\u001b[32m');
+  expect(printable(render())).toContain('\u001b[32m');
   data.status.value = {
     Leader: '',
     Servers: [
@@ -104,7 +105,7 @@ test('without a leader the screen says STALE and nothing is green', () => {
     ] as readonly Partial<ServerState>[],
   } as ClusterStatus;
   expect(render()).toContain('STALE: no leader, 2 of 3 servers are gone');
-  expect(render()).not.toContain('\u001b[32m');
+  expect(printable(render())).not.toContain('\u001b[32m');
 });
 
 test.each([80, 30])('long outputs with control characters stay within %i columns', (columns) => {

@@ -1,0 +1,60 @@
+/**
+ * Makes an existing data directory private: it has keys, tokens and applied passwords. `RealDisk` creates new files and folders with the
+ * right modes, but the directory may come from `mkdir`, a backup or `chmod -R`.
+ */
+import { constants, type Stats } from 'node:fs';
+import { lstat, open, readdir, realpath } from 'node:fs/promises';
+import { join } from 'node:path';
+import { messageOf } from '../../proto/errors.ts';
+import { enrollmentFolder, subfolders } from '../../proto/store/data-dir.ts';
+
+const ownFolders: readonly string[] = [...subfolders, enrollmentFolder];
+
+/**
+ * Sets the mode of folders to 0700 and that of files to 0600. Call it only for a directory that is known to be a data directory.
+ *
+ * The directory is also the home of scripts. So their folders are not entered, and a program directly in the directory stays executable
+ * for its owner. Symbolic links in the directory are not followed. Never rejects: it returns a warning if a mode could not be changed,
+ * and otherwise null.
+ */
+export async function makeDataDirPrivate(dataDir: string): Promise<string | null> {
+  let warning: string | null = null;
+  const attempt = (path: string, work: () => Promise<void>) =>
+    work().catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return;
+      warning ??= `cannot make ${path} private (${error.code ?? messageOf(error)}): give it to the user of the agent with chown, so that other users cannot read it`;
+    });
+  const visitFolder = async (folder: string, isTop: boolean): Promise<void> => {
+    for (const name of await readdir(folder)) {
+      // It belongs to root, on a file system of its own.
+      if (name === 'lost+found') continue;
+      const path = join(folder, name);
+      await attempt(path, async () => {
+        const stats = await lstat(path);
+        const mayBeProgram = isTop && !name.includes('.json');
+        if (stats.isFile()) await setMode(path, stats, mayBeProgram ? 0o600 | (stats.mode & 0o100) : 0o600);
+        if (!stats.isDirectory()) return;
+        await attempt(path, () => setMode(path, stats, 0o700));
+        if (!isTop || ownFolders.includes(name)) await visitFolder(path, false);
+      });
+    }
+  };
+  await attempt(dataDir, async () => {
+    // The configured path itself may be a link.
+    const top = await realpath(dataDir);
+    await attempt(dataDir, async () => setMode(top, await lstat(top), 0o700));
+    await visitFolder(top, true);
+  });
+  return warning;
+}
+
+/** Unlike `chmod`, it fails if a link has replaced the file since `lstat`. */
+async function setMode(path: string, stats: Stats, mode: number): Promise<void> {
+  if ((stats.mode & 0o777) === mode) return;
+  const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  try {
+    await file.chmod(mode);
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,149 @@
+/** Commands with the tokens of an enrolled host, against the real HTTP API and against other programs at its address. */
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer as createHttpServer } from 'node:http';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { apiOf } from '../../../../agent/cli/common-options.ts';
+import { linkLocalTokens } from '../../../../agent/cli/enrollment/local-tokens.ts';
+import { run } from '../../../../agent/cli/program.ts';
+import type { AgentConfig } from '../../../../agent/config/agent-config.ts';
+import { answerChallenge } from '../../../../agent/http/access/agent-proof.ts';
+import { startApi } from '../../http/harness.ts';
+import { rollcall, Terminal } from '../harness.ts';
+
+const tokens = { 'operator.token': 'secret-of-the-operator', 'recovery.token': 'secret-for-recovery' };
+const refusal = 'did not prove that it is the agent of this host';
+
+function enrolled(agentRecovery = tokens['recovery.token']) {
+  return {
+    enrollment: { directory: '/enrollment', certificateTtlMs: 1 },
+    aclTokens: { agentRecovery } as AgentConfig['aclTokens'],
+  };
+}
+
+/** The environment of a user who has enrolled a host with this HTTP port. */
+async function userOf(port: number) {
+  const home = mkdtempSync(join(tmpdir(), 'rollcall-own-agent-'));
+  onTestFinished(() => rmSync(home, { recursive: true }));
+  mkdirSync(join(home, 'etc'));
+  for (const [name, secret] of Object.entries(tokens)) writeFileSync(join(home, 'etc', name), secret);
+  const env = { HOME: home, ROLLCALL_HTTP_ADDR: `127.0.0.1:${port}` };
+  await linkLocalTokens(join(home, 'etc'), `http://127.0.0.1:${port}`, { env });
+  return env;
+}
+
+/** Another program, which records all that it receives. */
+async function listen(onConnection: (socket: Socket) => void, port = 0, host = '127.0.0.1') {
+  const listener = { port, received: '' };
+  const server = createServer((socket) => {
+    onTestFinished(() => void socket.destroy());
+    socket.on('error', () => {}).on('data', (bytes) => (listener.received += bytes));
+    onConnection(socket);
+  });
+  await once(server.listen(port, host), 'listening');
+  onTestFinished(() => void server.close());
+  listener.port = (server.address() as AddressInfo).port;
+  return listener;
+}
+
+const answerWith = (head: string) => (socket: Socket) =>
+  socket.on('data', () => socket.write(`HTTP/1.1 ${head}\r\nContent-Length: 0\r\n\r\n`));
+
+const relayTo = (port: number) => (socket: Socket) =>
+  socket.pipe(connect(port, '127.0.0.1').on('error', () => {})).pipe(socket);
+
+test('the agent of this host is accepted, also if its configuration blocks most paths', async () => {
+  const { http } = await startApi({ config: { ...enrolled(), blockedEndpoints: ['/v1/kv', '/v1/status'] } });
+  const { code, out } = await rollcall(['members'], await userOf(http.address.port));
+  expect([code, out]).toEqual([0, expect.stringContaining('client1')]);
+});
+
+test.each([['members'], ['join-token list'], ['events'], ['lock job true'], ['snapshot save /dev/null/x']])(
+  '`%s` sends no token to another program at the address of the agent',
+  async (words) => {
+    const other = await listen(answerWith('200 OK'));
+    const { code, error } = await rollcall(words.split(' '), await userOf(other.port));
+    expect([code, error]).toEqual([1, expect.stringContaining(refusal)]);
+    expect(other.received).not.toContain('secret');
+  },
+);
+
+test.each([
+  ['passes the challenge on to the agent', relayTo],
+  [
+    'redirects to the agent',
+    (port: number) => answerWith(`307 Moved\r\nLocation: http://127.0.0.1:${port}/`),
+  ],
+])('a program that %s gets no token', async (_, behavior) => {
+  const { http } = await startApi({ config: enrolled() });
+  const other = await listen(behavior(http.address.port));
+  expect((await rollcall(['members'], await userOf(other.port))).error).toContain(refusal);
+  expect(other.received).not.toContain('secret');
+});
+
+test.each([
+  ['the agent of another host', enrolled('another-recovery-token'), {}],
+  ['an agent that is not enrolled', { ...enrolled(), enrollment: null }, {}],
+  ['the read-only port', enrolled(), { readOnly: true }],
+])('%s is refused, unless the user chooses the token', async (_, config, listener) => {
+  const { http } = await startApi({ config }, undefined, listener);
+  const env = await userOf(http.address.port);
+  expect((await rollcall(['members'], env)).error).toContain(refusal);
+  expect((await rollcall(['members', '--token', 'anonymous'], env)).code).toBe(0);
+});
+
+test('localhost means 127.0.0.1, although another program listens on ::1', async ({ skip }) => {
+  const { port } = (await startApi({ config: enrolled() })).http.address;
+  const other = await listen(relayTo(port), port, '::1').catch(() => skip('this host has no ::1'));
+  const { code } = await rollcall(['members', '--http-addr', `localhost:${port}`], await userOf(port));
+  expect([code, other.received]).toEqual([0, '']);
+});
+
+test('a program that takes the port during `events --follow` gets no token', async () => {
+  const sent: unknown[] = [];
+  const agent = createHttpServer((request, response) => {
+    answerChallenge(request, response, enrolled);
+    if (request.method === 'OPTIONS') return void response.end();
+    sent.push(request.headers['x-consul-token']);
+    response.writeHead(200, { 'X-Rollcall-Offset': '0', 'X-Rollcall-Log': 'log-1' }).end();
+  });
+  await once(agent.listen(0, '127.0.0.1'), 'listening');
+  const { port } = agent.address() as AddressInfo;
+  const terminal = new Terminal();
+  Object.assign(terminal.env, await userOf(port));
+  const following = run(['events', '--follow', '--after', '0'], terminal);
+  await expect.poll(() => terminal.error, { timeout: 20_000 }).toContain('retrying');
+  expect(sent).toContain(tokens['operator.token']);
+  agent.close().closeAllConnections();
+  const other = await listen(answerWith('200 OK'), port);
+  await expect.poll(() => terminal.error, { timeout: 20_000 }).toContain(refusal);
+  terminal.stop.abort();
+  await following;
+  expect(other.received).not.toContain('secret');
+});
+
+test('a program that closes every connection is asked only once', async () => {
+  const other = await listen((socket) => socket.on('data', () => socket.end()));
+  expect((await rollcall(['members'], await userOf(other.port))).error).toContain('connection reset');
+  expect(other.received.match(/OPTIONS/g)).toHaveLength(1);
+});
+
+test('a request can be cancelled while it waits for the proof', async () => {
+  const cancel = new AbortController();
+  const frozen = await listen((socket) => socket.on('data', () => cancel.abort(new Error('cancelled'))));
+  const terminal = new Terminal();
+  Object.assign(terminal.env, await userOf(frozen.port));
+  await expect(apiOf({}, terminal).inBackground(cancel.signal).get('/v1/x')).rejects.toThrow('cancelled');
+});
+
+test('the errors name an agent that is not running, and a recovery token that cannot be read', async () => {
+  const { http } = await startApi({ config: enrolled() });
+  const env = await userOf(http.address.port);
+  await http.stop();
+  expect((await rollcall(['members'], env)).error).toContain('(connection refused): start it');
+  rmSync(join(env.HOME, 'etc/recovery.token'));
+  expect((await rollcall(['checks'], env)).error).toMatch(/cannot read .*recovery.token.*--token-file/);
+});
