@@ -17,6 +17,7 @@ import type { AgentLogger } from '../logger.ts';
 import type { StartServer } from '../server-client/embedded-server.ts';
 import { agentIdentity } from '../sync/agent-identity.ts';
 import { KnownSecrets } from './known-secrets.ts';
+import { Refusals } from './refusals.ts';
 import { RunningParts } from './running-parts.ts';
 
 /** The host as the agent uses it. */
@@ -62,11 +63,15 @@ export interface AgentContext extends AgentOptions {
   readonly secrets: KnownSecrets;
   readonly identity: AgentIdentity;
   readonly running: RunningParts;
+  readonly refusals: Refusals;
   readonly onBug: (error: unknown, where: string) => void;
 }
 
 export function agentContext(options: AgentOptions): AgentContext {
   const { config, folder, logger } = options;
+  const running = new RunningParts(options);
+  const refusals = new Refusals(options.host.clock, logger);
+  running.onStop(() => refusals.stop());
   const current = new CurrentConfig(config);
   const secrets = new KnownSecrets();
   secrets.add(() => current.config.secrets);
@@ -74,8 +79,9 @@ export function agentContext(options: AgentOptions): AgentContext {
     ...options,
     current,
     secrets,
+    refusals,
     identity: agentIdentity(config, folder.meta.nodeId),
-    running: new RunningParts(options),
+    running,
     onBug: (error, where) => {
       const stack = error instanceof Error ? error.stack : undefined;
       logger.error(`internal error in ${where}: ${messageOf(error)}`, { stack });
