@@ -1,7 +1,9 @@
 /** The rules for every path of the API: access, methods, bodies and errors. Routes contain only what is special about them. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { BudgetedConnection, ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
+import { answerChallenge } from './access/agent-proof.ts';
 import {
   authenticate,
   authorize,
@@ -103,6 +105,7 @@ export class RequestHandler {
     const { request, response, budgeted } = exchange;
     if (request.socket.destroyed) return;
     this.#active.add(response);
+    if (!this.#readOnly) answerChallenge(request, response, () => this.#context.config());
     const target = parseTarget(request.url ?? '');
     const send = (result: ApiResponse<unknown>) =>
       sendResponse(request, response, result, this.#headers, target.query.has('pretty'), this.#context.clock);

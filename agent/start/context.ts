@@ -16,6 +16,7 @@ import type { startHttp } from '../http/server.ts';
 import type { AgentLogger } from '../logger.ts';
 import type { StartServer } from '../server-client/embedded-server.ts';
 import { agentIdentity } from '../sync/agent-identity.ts';
+import { KnownSecrets } from './known-secrets.ts';
 import { Refusals } from './refusals.ts';
 import { RunningParts } from './running-parts.ts';
 
@@ -59,6 +60,7 @@ export interface AgentOptions {
 
 export interface AgentContext extends AgentOptions {
   readonly current: CurrentConfig;
+  readonly secrets: KnownSecrets;
   readonly identity: AgentIdentity;
   readonly running: RunningParts;
   readonly refusals: Refusals;
@@ -70,10 +72,14 @@ export function agentContext(options: AgentOptions): AgentContext {
   const running = new RunningParts(options);
   const refusals = new Refusals(options.host.clock, logger);
   running.onStop(() => refusals.stop());
+  const current = new CurrentConfig(config);
+  const secrets = new KnownSecrets();
+  secrets.add(() => current.config.secrets);
   return {
     ...options,
+    current,
+    secrets,
     refusals,
-    current: new CurrentConfig(config),
     identity: agentIdentity(config, folder.meta.nodeId),
     running,
     onBug: (error, where) => {
