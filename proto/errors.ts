@@ -15,6 +15,9 @@ const errors = {
   BUSY: { status: 503, text: 'too many requests are waiting' },
   /** Reads have waited too long for time or memory. Writes are not affected. */
   TOO_MANY_READS: { status: 429, text: 'too many large reads are waiting: try again later' },
+  /** Nothing was written. `data.retryAfterMs` says when the next write can succeed. */
+  RATE_LIMITED: { status: 429, text: 'too many writes for this node, token or cron job' },
+  NODE_FULL: { status: 507, text: 'the node has reached its limit for services and checks' },
   BAD_REQUEST: { status: 400, text: 'Bad request' },
   PERMISSION_DENIED: { status: 403, text: 'Permission denied' },
   /** No token has this secret, or it has expired. */
@@ -65,6 +68,12 @@ export class ExpectedError extends Error {
 
 export function isExpected(error: unknown, code?: ErrorCode): error is ExpectedError {
   return error instanceof ExpectedError && (code === undefined || error.code === code);
+}
+
+/** The milliseconds after which a refused request can succeed; null if the error does not say. */
+export function retryAfterMsOf({ data }: ExpectedError): number | null {
+  const ms = (data as { retryAfterMs?: unknown } | null)?.retryAfterMs;
+  return typeof ms === 'number' ? ms : null;
 }
 
 /** Message of any thrown value. */

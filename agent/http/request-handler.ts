@@ -1,6 +1,7 @@
 /** The rules for every path of the API: access, methods, bodies and errors. Routes contain only what is special about them. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
 import { authenticate, authorize, forClient } from './access/authorize.ts';
 import { deniedReason } from './access/blocked-requests.ts';
 import { otherSiteReason } from './access/browser-check.ts';
@@ -158,6 +159,8 @@ function cleaned(rawPath: string): string {
   return rawPath === '/v1/kv' ? '/v1/kv/' : rawPath.replace(/(?:\/|%2F){2,}/gi, '/');
 }
 
-function errorResponse({ code, status, message }: ExpectedError): ApiResponse {
-  return text(status, message, code === 'TOO_MANY_READS' ? { 'Retry-After': '1' } : {});
+function errorResponse(error: ExpectedError): ApiResponse {
+  const { status, message } = error;
+  const seconds = Math.ceil((retryAfterMsOf(error) ?? 1_000) / 1_000);
+  return text(status, message, status === 429 ? { 'Retry-After': String(seconds) } : {});
 }

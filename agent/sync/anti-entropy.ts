@@ -10,7 +10,7 @@
  *
  * There is one request at a time: a comparison that overtook a batch would set the catalog back for a moment.
  */
-import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
 import type { Clock, Random, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Rpc } from '../../proto/rpc.ts';
@@ -24,6 +24,8 @@ import type { Journal } from './journal.ts';
 
 /** Records in a batch; about a megabyte when all outputs are at their limit. */
 export const batchRecordsMax = 256;
+/** Characters of each output in a comparison that is too large with the whole outputs. */
+const shortOutputLength = 200;
 const retryMsMin = 250;
 const retryMsMax = 15_000;
 /** These take 8 s or more, which is longer than a join or an election. */
@@ -73,6 +75,8 @@ export class AntiEntropy {
   #failures = 0;
   #lastFailure = '';
   #comparedAtMs: number | null = null;
+  /** The servers have delayed a request since the journal was last empty. */
+  #isThrottled = false;
   #stopped = false;
 
   constructor(ports: AntiEntropyPorts) {
@@ -234,12 +238,21 @@ export class AntiEntropy {
   /** Returns the revision that the catalog has now. */
   async #compare(revision: number): Promise<number> {
     const { rpc, journal, state, identity, logger, clock } = this.#ports;
-    const { repairs, revision: held } = await rpc.call('journal.compare', {
+    const rows = {
       identity,
       journalId: journal.id,
       revision,
       services: state.ownServices(),
       checks: state.ownChecks(),
+    };
+    const { repairs, revision: held } = await rpc.call('journal.compare', rows).catch((error: unknown) => {
+      if (!isExpected(error, 'TOO_LARGE')) throw error;
+      // The catalog uses an output only for a check that it lacks or has with another status.
+      const checks = rows.checks.map((check) => ({
+        ...check,
+        output: check.output.slice(0, shortOutputLength),
+      }));
+      return rpc.call('journal.compare', { ...rows, checks });
     });
     this.#comparedAtMs = clock.wallMs();
     if (repairs > 0) logger.info(`anti-entropy: corrected ${repairs} catalog entries of this node`);
@@ -247,7 +260,8 @@ export class AntiEntropy {
   }
 
   #onSuccess(): void {
-    if (this.#failures > 0) this.#ports.logger.info('sync with the servers resumed');
+    if (this.#ports.journal.length === 0) this.#isThrottled = false;
+    if (this.#failures > 0 && !this.#isThrottled) this.#ports.logger.info('sync with the servers resumed');
     this.#failures = 0;
     this.#lastFailure = '';
   }
@@ -255,10 +269,15 @@ export class AntiEntropy {
   #onFailure(error: ExpectedError): void {
     if (this.#stopped) return;
     const { clock, random, logger } = this.#ports;
-    const retryMs = Math.min(retryMsMax, retryMsMin * 2 ** this.#failures) * (0.5 + random.unit() / 2);
+    const backoffMs = Math.min(retryMsMax, retryMsMin * 2 ** this.#failures) * (0.5 + random.unit() / 2);
+    // At most `retryMsMax`, because a new leader or a raised limit ends the wait early.
+    const retryMs = Math.min(retryMsMax, Math.max(retryMsMin, retryAfterMsOf(error) ?? backoffMs));
     // A name conflict, a missing right or an invalid row needs an operator. Other errors often end by themselves.
     const isRefused = error.code === 'NAME_TAKEN' || error.status === 403 || isInvalid(error);
-    if (isRefused && this.#lastFailure !== error.message) {
+    if (error.code === 'RATE_LIMITED') {
+      if (!this.#isThrottled) logger.warn(error.message);
+      this.#isThrottled = true;
+    } else if (isRefused && this.#lastFailure !== error.message) {
       const key = error.status === 403 ? ' (the token is acl.tokens.agent)' : '';
       logger.warn(`the servers reject the services and checks of this agent: ${error.message}${key}`);
     } else if (!isRefused && this.#failures === failuresBeforeWarning) {

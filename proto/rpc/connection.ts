@@ -33,7 +33,15 @@ import type { ByteStream } from './byte-stream.ts';
 import { Dispatcher, type Handlers } from './dispatcher.ts';
 import { decodeError } from './error-codec.ts';
 import { answerWindowBytes, ReceiveWindow, windowBytes } from './flow-control.ts';
-import { encodeFrame, type Frame, type FrameKind, type FrameReader, frameBytesMax } from './frames.ts';
+import {
+  agentFrameBytesMax,
+  encodeFrame,
+  type Frame,
+  type FrameKind,
+  type FrameReader,
+  frameBytesMax,
+  headerBytes,
+} from './frames.ts';
 import {
   checkRole,
   foreignCluster,
@@ -60,6 +68,8 @@ export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate'> 
   readonly ownToken?: () => string | undefined;
   /** See `HandshakeHost`. */
   readonly seenNonces: Set<string>;
+  /** See `HandshakeHost`. */
+  identity(): Pick<RpcPeer, 'kind'>;
 }
 
 export class RpcConnection implements Rpc {
@@ -99,7 +109,7 @@ export class RpcConnection implements Rpc {
     this.#host = host;
     this.#stream = stream;
     this.#reader = result.reader;
-    this.#reader.bytesMax = frameBytesMax;
+    this.#reader.bytesMax = this.#peer.kind === 'server' || this.dialed ? frameBytesMax : agentFrameBytesMax;
     this.#calls = new PendingCalls(host.clock);
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
@@ -232,8 +242,11 @@ export class RpcConnection implements Rpc {
 
   #request(method: string, params: unknown, credit: number, given?: string): Uint8Array {
     const token = given ?? this.#host.ownToken?.();
-    if (token !== undefined) return encode([method, params, credit, token]);
-    return encode(credit === 0 ? [method, params] : [method, params, credit]);
+    // The server would close the connection for a larger frame.
+    const isClient = this.dialed && this.#host.identity().kind !== 'server';
+    const limit = isClient ? { bytesMax: agentFrameBytesMax - headerBytes } : undefined;
+    if (token !== undefined) return encode([method, params, credit, token], limit);
+    return encode(credit === 0 ? [method, params] : [method, params, credit], limit);
   }
 
   #nextId(): number {

@@ -44,6 +44,8 @@ export const headerBytes = lengthBytes + kindAndIdBytes;
 
 /** For calls and messages. Large answers and items are sent in pieces. */
 export const frameBytesMax = 64 * 1024 * 1024;
+/** For the requests of a client agent. The largest Raft command has 8 MiB, so a larger request could not succeed anyway. */
+export const agentFrameBytesMax = 9 * 1024 * 1024;
 /** Limit before the handshake is complete, so that unknown callers cannot use much memory. */
 export const handshakeFrameBytesMax = 4096;
 

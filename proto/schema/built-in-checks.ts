@@ -85,6 +85,21 @@ export const builtInChecks = {
     type: '',
     writers: ['agent'],
   },
+  rateLimit: {
+    id: '_agent_rate_limit',
+    name: 'Rate limit',
+    notes:
+      'The servers delay or refuse writes for this node, because there are too many. Ends a minute after the last one.',
+    type: '',
+    writers: ['leader'],
+  },
+  sizeLimit: {
+    id: '_agent_size_limit',
+    name: 'Size limit',
+    notes: 'This node has more services and checks, or larger ones, than the servers store for one node.',
+    type: '',
+    writers: ['leader'],
+  },
   reachability: {
     id: '_agent_reachability',
     name: 'Agent reachability',
@@ -124,7 +139,7 @@ export function builtInRow(
 
 /** Only the leader knows when these checks end, so anti-entropy leaves them alone. */
 export function isLivenessCheckId(id: string): boolean {
-  return id === serfHealth || id === builtInChecks.reachability.id;
+  return id === serfHealth || id === builtInChecks.reachability.id || id === builtInChecks.rateLimit.id;
 }
 
 export function isMaintenanceId(id: string): boolean {

@@ -22,6 +22,7 @@ export const eventCause = z.enum([
   'reap',
   'stale',
   'overflow',
+  'limit',
   'security',
   'raft',
   /**

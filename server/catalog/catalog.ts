@@ -85,6 +85,14 @@ export class Catalog {
     return this.#checks.unsorted(node);
   }
 
+  /** The number of services and checks of one node, and their size in bytes. */
+  sizeOf(node: string): { rows: number; bytes: number } {
+    return {
+      rows: this.#services.count(node) + this.#checks.count(node),
+      bytes: this.#services.bytes(node) + this.#checks.bytes(node),
+    };
+  }
+
   /** The name of a service as it was registered: this one, or one that differs only in case. */
   findServiceName(name: string): string {
     return this.#serviceNames.find(name);

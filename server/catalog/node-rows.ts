@@ -1,7 +1,19 @@
+import { dataSize } from './data-size.ts';
+
 /** Services or checks by node and id. Lists are sorted by id and cached. */
 export class NodeRows<Row extends { readonly node: string; readonly id: string }> {
   readonly #byNode = new Map<string, Map<string, Row>>();
   readonly #lists = new Map<string, readonly Row[]>();
+  readonly #bytes = new Map<string, number>();
+
+  count(node: string): number {
+    return this.#byNode.get(node)?.size ?? 0;
+  }
+
+  /** The sum of `dataSize` of the rows of this node. */
+  bytes(node: string): number {
+    return this.#bytes.get(node) ?? 0;
+  }
 
   get(node: string, id: string): Row | undefined {
     return this.#byNode.get(node)?.get(id);
@@ -25,6 +37,7 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
   put(row: Row): void {
     const rows = this.#byNode.get(row.node) ?? new Map<string, Row>();
     if (rows.size === 0) this.#byNode.set(row.node, rows);
+    this.#bytes.set(row.node, this.bytes(row.node) + dataSize(row) - dataSize(rows.get(row.id)));
     rows.set(row.id, row);
     this.#lists.delete(row.node);
   }
@@ -36,7 +49,11 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
     if (rows === undefined || row === undefined) return undefined;
     rows.delete(id);
     this.#lists.delete(node);
-    if (rows.size === 0) this.#byNode.delete(node);
+    this.#bytes.set(node, this.bytes(node) - dataSize(row));
+    if (rows.size === 0) {
+      this.#byNode.delete(node);
+      this.#bytes.delete(node);
+    }
     return row;
   }
 }

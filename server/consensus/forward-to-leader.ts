@@ -40,6 +40,8 @@ const meaning: Readonly<Record<ErrorCode, 'notWritten' | 'unknown' | 'rejected' 
   BUSY: 'rejected',
   NO_SERVERS: 'final',
   TOO_MANY_READS: 'final',
+  RATE_LIMITED: 'rejected',
+  NODE_FULL: 'final',
   TOO_LARGE: 'final',
   STORE_FULL: 'final',
   BAD_REQUEST: 'final',

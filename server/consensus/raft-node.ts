@@ -4,11 +4,13 @@
  *
  * Several writes can be pending at once. Messages that depend on a write are sent when it is durable.
  */
+
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Entry, RaftMessage, ServerId } from '../../proto/raft.ts';
 import type { IdempotencyKey } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { CommandBody, CommandResultOf } from '../fsm/command.ts';
 import { levelOf } from '../fsm/command.ts';
@@ -354,7 +356,10 @@ export class RaftNode {
     this.#ports.indexNotifier.notify();
     const firstKept = applied.findLast((each) => each.trimmedTo !== null)?.trimmedTo;
     if (firstKept != null) events.trim(firstKept).catch((error: unknown) => this.#halt(error));
-    for (const [i, entry] of committed.entries()) this.#proposals.applied(entry, applied[i]!.result);
+    for (const [i, entry] of committed.entries()) {
+      const { result, events: caused } = applied[i]!;
+      this.#proposals.applied(entry, result && withKeys(result, { eventCount: caused.length }));
+    }
     this.#barriers.applied(last.index);
     snapshotter.applied(committed);
     // With many or large entries, other work of this process gets a turn before the next batch.

@@ -14,6 +14,8 @@ export interface CommandResult {
   readonly index: number;
   /** Offset of the last event after the command. */
   readonly offset: number;
+  /** Number of events that the command has caused. Only the result for the proposer has it. */
+  readonly eventCount?: number;
   /** Why the command was rejected; null when it was applied. */
   readonly error: CommandError | null;
 }

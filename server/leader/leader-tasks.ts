@@ -8,9 +8,11 @@ import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { storeBytesDefault } from '../../proto/schema/kv.ts';
+import { type NodeLimits, nodeLimitsDefault } from '../../proto/schema/node-limits.ts';
 import { watchCronJobs } from '../applied/cron-jobs.ts';
 import type { Consensus } from '../consensus/consensus.ts';
 import { transferLeadership } from '../consensus/transfer-leadership.ts';
+import type { SizeLimit } from '../fsm/commands/size-limit.ts';
 import type { LivenessContext, LivenessLimits } from '../liveness/context.ts';
 import { Liveness } from '../liveness/liveness.ts';
 import { NotifyTask } from '../notify/notify-task.ts';
@@ -27,6 +29,7 @@ import { createInitialToken } from './initial-token.ts';
 import { createLinkKey } from './link-key.ts';
 import { watchOutages } from './outage-watch.ts';
 import { raiseCommandLevel } from './raise-command-level.ts';
+import { RateLimits } from './rate-limits.ts';
 import { trimEvents } from './retention.ts';
 import { SessionExpiry } from './session-expiry.ts';
 
@@ -36,6 +39,7 @@ export interface LeaderTasksLimits {
   readonly retention?: Partial<RetentionLimits>;
   /** Size limit of the key/value store in bytes. Default 128 MiB. */
   readonly storeBytesMax?: number;
+  readonly nodeLimits?: Partial<NodeLimits>;
   /** Null or missing: access control is off. */
   readonly acl?: ServerAclConfig | null;
 }
@@ -85,6 +89,8 @@ export class LeaderTasks {
   readonly autopilot: Autopilot;
   readonly cursors: CursorLeases;
   readonly notify: NotifyTask;
+  readonly rateLimits: RateLimits;
+  readonly sizeLimit: SizeLimit;
   readonly storeBytesMax: number;
   /** These two are null until this server leads and has applied all entries of earlier leaders. */
   targets: TargetMonitor | null = null;
@@ -149,6 +155,9 @@ export class LeaderTasks {
       },
       limits.autopilot,
     );
+    const nodeLimits = { ...nodeLimitsDefault, ...limits.nodeLimits };
+    this.sizeLimit = { rowsMax: nodeLimits.rowsMax, bytesMax: nodeLimits.bytesMax };
+    this.rateLimits = new RateLimits(leader, nodeLimits);
     this.cursors = new CursorLeases(leader);
     this.notify = new NotifyTask(leader, options.notify);
   }
@@ -199,7 +208,7 @@ export class LeaderTasks {
       this.targets = new TargetMonitor(this.#leader, signal);
       this.sessions = new SessionExpiry(this.#leader, signal);
       const { agentWatch, autopilot, cursors, notify } = this;
-      for (const task of [agentWatch, autopilot, cursors]) task.start(signal);
+      for (const task of [agentWatch, autopilot, cursors, this.rateLimits]) task.start(signal);
       notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));
       for (const task of tasks) void task(this.#leader, signal);
       const election = { kind: 'leader.elected', v: 1, node: this.#options.name, nodeId: id, term } as const;

@@ -7,7 +7,7 @@ import type { EventCount } from '../fsm/core-state.ts';
 import { addOffsets, countEvents } from '../fsm/offset-gaps.ts';
 import type { LeaderContext, RetentionLimits } from './context.ts';
 
-const defaults: RetentionLimits = { eventsMax: 1_000_000, ageMs: 30 * 24 * 60 * 60 * 1000 };
+export const retentionDefaults: RetentionLimits = { eventsMax: 1_000_000, ageMs: 30 * 24 * 60 * 60 * 1000 };
 const intervalMs = 60_000;
 /** Share of the limit that may be exceeded, so that not every new event needs a trim command. */
 const slackShare = 0.01;
@@ -17,7 +17,7 @@ export function trimEvents(
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, state, elapsedMs, propose } = leader;
-  const { eventsMax, ageMs } = { ...defaults, ...leader.retention };
+  const { eventsMax, ageMs } = { ...retentionDefaults, ...leader.retention };
   return every({ clock, signal, intervalMs }, async () => {
     const { events } = state();
     const firstKept = Math.max(firstByCount(events, eventsMax), firstByAge(events, elapsedMs() - ageMs));

@@ -17,7 +17,7 @@ import type { LivenessContext } from './context.ts';
 import type { Facts } from './facts.ts';
 import { NodeWatch } from './node-watch.ts';
 import { observationOf } from './observation.ts';
-import { PastAbsences } from './past-absences.ts';
+import { PastAbsences, type WriteAbsence } from './past-absences.ts';
 import { Reachability } from './reachability.ts';
 import { decide } from './rules.ts';
 import { verify } from './verify.ts';
@@ -63,9 +63,9 @@ export class Liveness {
   }
 
   /** `isOwn`: from the agent of this server. Rejects when a past absence cannot be written yet: the agent reports it again. */
-  async observe(observations: readonly Observation[], isOwn: boolean): Promise<void> {
+  async observe(observations: readonly Observation[], isOwn: boolean, write?: WriteAbsence): Promise<void> {
     for (const observation of observations) this.#observe(observation);
-    await this.#absences.receive(observations, isOwn);
+    await this.#absences.receive(observations, isOwn, write);
   }
 
   /** An agent with the rights to this name and id has called. Updates its row first, so that the events of checks follow its return. */

@@ -1,6 +1,8 @@
 /** Collects the facts for `absence-rules.ts`, and writes the absences that it accepts. */
+
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Observation } from '../../proto/rpc.ts';
+import type { CommandBody } from '../fsm/command.ts';
 import { type AbsenceFacts, decideAbsence } from './absence-rules.ts';
 import type { LivenessContext } from './context.ts';
 import { isSelfReport } from './observation.ts';
@@ -10,6 +12,9 @@ import { askServers } from './verify.ts';
 const connectMs = 60_000;
 /** Time for other members to report an absence. They go first, because they have evidence and know when a crash happened. */
 const witnessMs = 20_000;
+
+/** Proposes the command within the rate limit of the agent that has reported the absence. */
+export type WriteAbsence = (observer: string, command: CommandBody) => Promise<unknown>;
 
 export class PastAbsences {
   readonly #context: LivenessContext;
@@ -26,7 +31,11 @@ export class PastAbsences {
   }
 
   /** Resolves when all new absences are in the log. Rejects when the agent or too many servers do not answer, or this one is no longer the leader. */
-  async receive(observations: readonly Observation[], isOwn: boolean): Promise<void> {
+  async receive(
+    observations: readonly Observation[],
+    isOwn: boolean,
+    write: WriteAbsence = (_, command) => this.#context.propose(command),
+  ): Promise<void> {
     const verified = observations
       .toSorted((a, b) => b.fromAgoMs - a.fromAgoMs)
       .map((absence) => this.#facts(absence, isOwn))
@@ -35,7 +44,7 @@ export class PastAbsences {
     const results = await Promise.all(verified);
     for (const facts of results) {
       const command = facts && decideAbsence(facts);
-      if (command !== null) await this.#context.propose(command);
+      if (command !== null) await write(facts!.absence.observer, command);
     }
     if (results.includes(null)) throw new ExpectedError('BUSY', 'an absence cannot be verified yet');
   }

@@ -95,14 +95,14 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
     state.problems.get(node)?.get(check) ??
     // The newest, or a crash loop would take turns between two problems.
     rowsOf(state, node)
-      .sort((a, b) => b.countedElapsedMs - a.countedElapsedMs)
-      .find(
+      .filter(
         (other) =>
           other.subject.serviceName === subject.serviceName &&
           other.subject.checkName === subject.checkName &&
           (other.paused === 'deregistered' || (other.ended?.status === '' && isStarting(other))) &&
           catalog.check(node, other.subject.check) === undefined,
-      );
+      )
+      .sort((a, b) => b.countedElapsedMs - a.countedElapsedMs)[0];
   if (row === undefined) return;
   if (row.subject.check !== check) deleteIn(state.problems, node, row.subject.check);
   put(change, { ...afterReturn(row, at), subject });

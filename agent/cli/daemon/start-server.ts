@@ -81,6 +81,12 @@ export async function startServer(
       liveness: { reconnectTimeoutMs: config.reconnectTimeoutMs },
       retention: { eventsMax: config.eventsKeptMax, ageMs: config.eventsKeptMs },
       storeBytesMax: config.storeBytesMax,
+      nodeLimits: {
+        rowsMax: config.nodeRowsMax,
+        bytesMax: config.nodeBytesMax,
+        eventsPerSecond: config.nodeEventsPerSecond,
+        bytesPerSecond: config.nodeBytesPerSecond,
+      },
       acl: config.acl && {
         defaultPolicy: config.acl.defaultPolicy,
         initialManagement: config.aclTokens.initialManagement || null,

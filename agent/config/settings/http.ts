@@ -3,6 +3,7 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { storeBytesDefault } from '../../../proto/schema/kv.ts';
+import { nodeLimitsDefault } from '../../../proto/schema/node-limits.ts';
 import { block, setting } from '../setting.ts';
 import { integer, text } from './value-types.ts';
 
@@ -66,13 +67,42 @@ export const httpSettings = {
       reload: 'live',
     }),
   }),
-  ...block('limits', 'Limits for API clients.', {
+  ...block('limits', 'Limits for API clients and nodes.', {
     httpConnectionsPerClientMax: setting({
       key: 'limits.http_max_conns_per_client',
       description: 'Maximum number of HTTP connections from one address; 0: no limit.',
       schema: integer(0),
       default: 0,
       reload: 'live',
+    }),
+    nodeRowsMax: setting({
+      key: 'limits.node_max_rows',
+      description: 'On servers: maximum number of services and checks of one node.',
+      schema: integer(100),
+      default: nodeLimitsDefault.rowsMax,
+      reload: 'restart',
+    }),
+    nodeBytesMax: setting({
+      key: 'limits.node_max_size',
+      description: 'On servers: maximum size of the services and checks of one node in bytes.',
+      schema: integer(1024 * 1024),
+      default: nodeLimitsDefault.bytesMax,
+      reload: 'restart',
+    }),
+    nodeEventsPerSecond: setting({
+      key: 'limits.node_events_per_second',
+      description: 'On servers: long-term rate of events of one node. A cron job has a hundredth of it.',
+      schema: integer(1),
+      default: nodeLimitsDefault.eventsPerSecond,
+      reload: 'restart',
+    }),
+    nodeBytesPerSecond: setting({
+      key: 'limits.node_bytes_per_second',
+      description:
+        'On servers: long-term rate of bytes that one node writes. A cron job has a hundredth of it.',
+      schema: integer(1024),
+      default: nodeLimitsDefault.bytesPerSecond,
+      reload: 'restart',
     }),
     storeBytesMax: setting({
       key: 'limits.kv_max_store_size',

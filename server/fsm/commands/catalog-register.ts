@@ -4,38 +4,79 @@
  * removes those that it does not have.
  */
 
+import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
-import type { EventMeta } from './checks.ts';
+import type { CheckInput, EventMeta } from './checks.ts';
 import { putCheck } from './checks.ts';
 import { appliedNodeError, deleteNode, sameTexts } from './nodes.ts';
 import { putService } from './services.ts';
+import {
+  checkGrowth,
+  fits,
+  noSizeLimit,
+  type SizeLimit,
+  serviceGrowth,
+  setWarning,
+  statusOnly,
+  warnOfSize,
+} from './size-limit.ts';
 
 type Register = WireBody<'catalog.register'>;
 type ExternalNode = Register['node'] & Pick<NodeRow, 'appliedAs'>;
 
 const meta: EventMeta = { Cause: 'operator' };
 
-export function applyRegister(change: Change, body: Register): ApplyResult {
+/** `limit` is missing in the registrations of the leader itself. */
+export function applyRegister(change: Change, body: Register & { readonly limit?: SizeLimit }): ApplyResult {
   const refusal = registrationError(change, body);
   if (refusal !== null) return refusal;
-  registerNode(change, body.node);
-  if (body.service !== null) putService(change, body.node.name, body.service, meta);
-  for (const check of body.checks) {
-    const service =
-      check.serviceId === '' ? undefined : change.catalog.service(body.node.name, check.serviceId);
-    const input = withKeys(check, {
-      node: body.node.name,
-      serviceName: service?.name ?? '',
-      serviceTags: service?.tags ?? [],
+  const { node, service, limit = noSizeLimit } = body;
+  let checks = body.checks.map((check): CheckInput => {
+    const owner =
+      check.serviceId === service?.id ? service : change.catalog.service(node.name, check.serviceId);
+    return withKeys(check, {
+      node: node.name,
+      serviceName: owner?.name ?? '',
+      serviceTags: owner?.tags ?? [],
     });
-    putCheck(change, input, meta, 'newest');
+  });
+  const growthWith = (inputs: readonly CheckInput[]) =>
+    inputs
+      .map((input) => checkGrowth(change, input))
+      // A check that shrinks makes no room, because a request could name it many times.
+      .reduce(
+        (sum, { rows, bytes }) => ({ rows: sum.rows + rows, bytes: sum.bytes + Math.max(0, bytes) }),
+        service === null ? { rows: 0, bytes: 0 } : serviceGrowth(change, node.name, service),
+      );
+  const growth = growthWith(checks);
+  if (!fits(change, node.name, growth, limit)) {
+    // New statuses of existing checks are still accepted, with the start of their outputs.
+    const withOldResults = checks.map((check) => {
+      const { status, output } = change.catalog.check(node.name, check.id) ?? check;
+      return { ...check, status, output };
+    });
+    if (!fits(change, node.name, growthWith(withOldResults), limit))
+      return reject('NODE_FULL', warnOfSize(change, node.name, limit, growth.rows));
+    checks = checks.map((check) => {
+      const { status, output } = statusOnly(change, check) ?? check;
+      return { ...check, status, output };
+    });
   }
+  registerNode(change, node);
+  if (service !== null) putService(change, node.name, service, meta);
+  for (const check of checks) putCheck(change, check, meta, 'newest');
+  if (growth.rows > 0) endSizeWarning(change, node.name);
   return {};
+}
+
+/** A node without an agent has no comparison that could end its warning, so it ends when a row was added or removed. */
+export function endSizeWarning(change: Change, node: string): void {
+  if (change.catalog.node(node)?.external) setWarning(change, node, builtInChecks.sizeLimit, '');
 }
 
 function registrationError(change: Change, body: Register): { error: CommandError } | null {

@@ -4,6 +4,7 @@
  */
 
 import {
+  builtInChecks,
   checkRowError,
   isLivenessCheckId,
   isReservedServiceId,
@@ -14,9 +15,10 @@ import type { Change } from '../change.ts';
 import type { EnrollmentState } from '../enrollment-state.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
-import { checkInput, putCheck, removeCheck } from './checks.ts';
+import { checkInput, removeCheck } from './checks.ts';
 import { upsertAgentNode } from './nodes.ts';
-import { putService, removeService } from './services.ts';
+import { removeService } from './services.ts';
+import { LimitedRows, type SizeLimit, setWarning, warnOfSize } from './size-limit.ts';
 
 export interface SyncBody {
   readonly identity: AgentIdentity;
@@ -25,6 +27,8 @@ export interface SyncBody {
   readonly revision: number;
   readonly services: readonly OwnService[];
   readonly checks: readonly OwnCheck[];
+  /** Default: no limit. */
+  readonly limit?: SizeLimit;
 }
 
 /** Returns the number of corrected rows, and the last revision of this journal in the catalog. */
@@ -36,7 +40,7 @@ export function applySync(
   if ('error' in row) return row;
   const isStale = row.journalId === body.journalId && row.revision > body.revision;
   if (isStale || row.state === 'left') return { repairs: 0, revision: row.revision };
-  const repairs = repairServices(change, row.name, body) + repairChecks(change, row.name, body);
+  const repairs = repairRows(change, row.name, body);
   if (row.journalId !== body.journalId || row.revision !== body.revision) {
     change.catalog.advanceJournal(row.name, body.journalId, body.revision);
   }
@@ -45,26 +49,24 @@ export function applySync(
 
 const meta: EventMeta = { Cause: 'sync' };
 
-function repairServices(change: Change, node: string, body: SyncBody): number {
-  const own = body.services.filter((service) => !isReservedServiceId(service.id));
-  const ids = new Set(own.map((service) => service.id));
+/** Removes first, so that the rows which the agent no longer has make room for its new ones. */
+function repairRows(change: Change, node: string, body: SyncBody): number {
+  const services = body.services.filter((service) => !isReservedServiceId(service.id));
+  const checks = body.checks.filter((check) => checkRowError('agent', check) === null);
+  const serviceIds = new Set(services.map(({ id }) => id));
+  const checkIds = new Set(checks.map(({ id }) => id)).add(builtInChecks.sizeLimit.id);
+  const rows = new LimitedRows(change, node, body.limit);
   let repairs = 0;
   for (const { id } of change.catalog.servicesOf(node)) {
-    if (!ids.has(id) && !isReservedServiceId(id) && removeService(change, node, id, meta)) repairs += 1;
+    if (!serviceIds.has(id) && !isReservedServiceId(id) && removeService(change, node, id, meta))
+      repairs += 1;
   }
-  for (const service of own) if (putService(change, node, service, meta)) repairs += 1;
-  return repairs;
-}
-
-function repairChecks(change: Change, node: string, body: SyncBody): number {
-  const own = body.checks.filter((check) => checkRowError('agent', check) === null);
-  const ids = new Set(own.map((check) => check.id));
-  let repairs = 0;
   for (const { id } of change.catalog.checksOf(node)) {
-    if (!ids.has(id) && !isLivenessCheckId(id) && removeCheck(change, node, id, meta)) repairs += 1;
+    if (!checkIds.has(id) && !isLivenessCheckId(id) && removeCheck(change, node, id, meta)) repairs += 1;
   }
-  for (const check of own) {
-    if (putCheck(change, checkInput(change, node, check), meta, 'ofStatus')) repairs += 1;
-  }
+  for (const service of services) if (rows.putService(service, meta)) repairs += 1;
+  for (const check of checks) if (rows.putCheck(checkInput(change, node, check), meta)) repairs += 1;
+  if (rows.refused > 0 && body.limit !== undefined) warnOfSize(change, node, body.limit);
+  else setWarning(change, node, builtInChecks.sizeLimit, '');
   return repairs;
 }

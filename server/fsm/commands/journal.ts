@@ -20,15 +20,18 @@ import type { Change } from '../change.ts';
 import type { EnrollmentState } from '../enrollment-state.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
-import { checkInput, emitCheckEvent, putCheck, removeCheck } from './checks.ts';
+import { checkInput, emitCheckEvent, removeCheck } from './checks.ts';
 import { upsertAgentNode } from './nodes.ts';
-import { putService, removeService } from './services.ts';
+import { removeService } from './services.ts';
+import { LimitedRows, type SizeLimit, warnOfSize } from './size-limit.ts';
 
 export interface JournalBody {
   readonly identity: AgentIdentity;
   readonly journalId: string;
   /** In order. */
   readonly records: readonly JournalRecord[];
+  /** Default: no limit. */
+  readonly limit?: SizeLimit;
 }
 
 /** Returns the last revision of this journal in the catalog. */
@@ -41,12 +44,26 @@ export function applyJournal(
   // The node has joined or returned now, whenever its records were observed.
   if (change.events.length > 0) recordNode(change, row.name, change.timeMs);
   const beforeRecord = availabilityRecorder(change, row.name);
+  const rows = new LimitedRows(change, row.name, body.limit);
+  let firstRefused: JournalRecord | undefined;
   let revision = startOf(row, body);
   for (const record of body.records) {
     if (record.revision <= revision || revisionBefore(record) > revision) continue;
     revision = record.revision;
     beforeRecord(record);
-    applyRecord(change, row.name, record);
+    applyRecord(change, row.name, record, rows);
+    if (rows.refused > 0) firstRefused ??= record;
+  }
+  // A row that does not fit cannot wait in the journal: the failures and removals behind it would wait too.
+  if (firstRefused !== undefined && body.limit !== undefined) {
+    change.emit({
+      Kind: 'journal.lost',
+      Node: row.name,
+      Cause: 'limit',
+      Life: lifeOf(change, row.name),
+      Evidence: { Count: rows.refused, Since: new Date(observedMsOf(change, firstRefused)).toISOString() },
+    });
+    warnOfSize(change, row.name, body.limit);
   }
   if (row.journalId !== body.journalId || row.revision !== revision) {
     if (revision === 0) return { revision };
@@ -106,7 +123,12 @@ function observedMsOf({ timeMs }: Change, { observedAtMs, ageMs }: JournalRecord
     : byLeaderMs;
 }
 
-function applyRecord(change: Change<ProblemsState>, node: string, record: JournalRecord): void {
+function applyRecord(
+  change: Change<ProblemsState>,
+  node: string,
+  record: JournalRecord,
+  rows: LimitedRows,
+): void {
   const { revision } = record;
   const observedMs = observedMsOf(change, record);
   const marks = { Revision: revision, ObservedAt: new Date(observedMs).toISOString() };
@@ -119,20 +141,19 @@ function applyRecord(change: Change<ProblemsState>, node: string, record: Journa
       if (record.sinceRestartMs !== undefined && change.catalog.check(node, record.check) !== undefined) {
         startedAgo(record.check, record.sinceRestartMs);
       }
-      applyStatus(change, node, record, { Cause: record.cause, ...marks });
+      applyStatus(change, node, record, { Cause: record.cause, ...marks }, rows);
       return;
     case 'check.put':
       if (checkRowError('agent', record.check) !== null) return;
       if (startsAnew(change, node, record.check)) startedAgo(record.check.id, 0);
-      if (keepsRows(change, node))
-        putCheck(change, checkInput(change, node, record.check), byAgent, 'ofStatus');
+      if (keepsRows(change, node)) rows.putCheck(checkInput(change, node, record.check), byAgent);
       return;
     case 'check.remove':
       if (mayWriteCheckId('agent', record.check)) removeCheck(change, node, record.check, byAgent);
       return;
     case 'service.put':
       if (isReservedServiceId(record.service.id)) return;
-      if (keepsRows(change, node)) putService(change, node, record.service, { Cause: '', ...marks });
+      if (keepsRows(change, node)) rows.putService(record.service, { Cause: '', ...marks });
       return;
     case 'service.remove':
       if (!isReservedServiceId(record.service))
@@ -176,13 +197,14 @@ function applyStatus(
   node: string,
   record: Extract<JournalRecord, { kind: 'check.status' }>,
   marks: EventMeta,
+  rows: LimitedRows,
 ): void {
   // Maintenance checks are added and removed, and are always critical.
   if (!mayWriteCheckId('agent', record.check) || isMaintenanceId(record.check)) return;
   const before = change.catalog.check(node, record.check);
   const { status, output } = record;
   if (before !== undefined) {
-    putCheck(change, { ...before, status, output }, marks, 'ofStatus');
+    rows.putCheck({ ...before, status, output }, marks);
     return;
   }
   const found = checkInput(change, node, {
@@ -196,7 +218,7 @@ function applyStatus(
     definition: record.definition ?? {},
   });
   const input = { ...found, serviceName: record.service?.name ?? '' };
-  if (keepsRows(change, node)) putCheck(change, input, marks, 'ofStatus');
+  if (keepsRows(change, node)) rows.putCheck(input, marks);
   else emitCheckEvent(change, input, 'changed', '', status, marks);
 }
 

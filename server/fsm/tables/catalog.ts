@@ -1,4 +1,5 @@
 /** Nodes, services and checks, and the servers of the Raft configuration. The commands are in `../commands/`. */
+
 import { z } from 'zod';
 import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import { checkRow, type NodeRow, nodeRow, serviceRow } from '../../../proto/schema/catalog.ts';
@@ -12,6 +13,7 @@ import { applySync } from '../commands/full-sync.ts';
 import { applyNodeAlive, applyNodeFailed, applyNodeLeft, applyNodeReap } from '../commands/gossip-status.ts';
 import { applyJournal } from '../commands/journal.ts';
 import { putConsulService } from '../commands/servers.ts';
+import { applyRateWarning } from '../commands/size-limit.ts';
 import type { CatalogState } from '../core-state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
@@ -68,6 +70,7 @@ export const catalogTable = defineTable({
     'node.left': { level: 1, version: 1, apply: applyNodeLeft },
     'node.reap': { level: 1, version: 1, apply: applyNodeReap },
     'node.absence': { level: 1, version: 1, apply: applyNodeAbsence },
+    'node.rateWarning': { level: 1, version: 1, apply: applyRateWarning },
     journal: { level: 1, version: 1, apply: applyJournal },
     sync: { level: 1, version: 1, apply: applySync },
     'catalog.register': { level: 1, version: 1, apply: applyRegister },

@@ -11,6 +11,7 @@ import { effectsOf } from '../../applied/effects.ts';
 import { commandOf, planApply } from '../../applied/plan.ts';
 import { cronCheckId, workTopics } from '../../fsm/applied-state.ts';
 import { sortedEntries } from '../../fsm/table.ts';
+import { costOf } from '../../leader/rate-limits.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
@@ -73,7 +74,25 @@ export const appliedMethods = defineMethods(appliedRpc, {
       if (state.catalog.node(report.node)?.id !== report.nodeId) {
         throw new ExpectedError('NOT_FOUND', `the catalog has no agent ${report.node} with this node id`);
       }
-      return { wantsAll: !monitorOf(request).receive(report), index: workIndex(state, report.node) };
+      // Only what can be used is kept: results for checks that exist, and outputs for the targets of this agent.
+      const assigned = state.agentTargets.get(report.node);
+      const results = report.results
+        .filter(
+          ({ target, check }) => state.applied.targets.has(target) && state.catalog.check(target, check),
+        )
+        .map((result) => (assigned?.has(result.target) ? result : { ...result, output: '' }));
+      const changes = results.filter(
+        ({ target, check, status }) =>
+          assigned?.has(target) && state.catalog.check(target, check)?.status !== status,
+      );
+      leaderTasksOf(request.context).rateLimits.take(
+        { kind: 'targets', node: report.node },
+        { events: changes.length, bytes: 0 },
+      );
+      return {
+        wantsAll: !monitorOf(request).receive({ ...report, results }),
+        index: workIndex(state, report.node),
+      };
     },
   },
   'targets.list': {
@@ -125,7 +144,15 @@ export const appliedMethods = defineMethods(appliedRpc, {
     readBarrier: 'default',
     handle: async (params, { context, consensus }) => {
       const ping = pingCommand(consensus.fsm.state, params, context.clock.wallMs());
-      if (ping !== null) await consensus.raftNode.propose({ kind: 'cron.ping', v: 1, ...ping });
+      if (ping === null) return {};
+      const { cronSecrets, catalog } = consensus.fsm.state;
+      const node = cronSecrets.get(ping.secret)!;
+      // A change of the status pays only with an event, so that many equal reports cannot keep a failure out.
+      const isChange = ping.status !== 'started' && ping.status !== catalog.check(node, cronCheckId)?.status;
+      const cost = isChange ? { events: 1, bytes: 0 } : costOf(ping, 0);
+      await leaderTasksOf(context).rateLimits.write({ kind: 'cron', node }, cost, () =>
+        consensus.raftNode.propose({ kind: 'cron.ping', v: 1, ...ping }),
+      );
       return {};
     },
   },

@@ -1,9 +1,11 @@
 import { catalogRpc } from '../../../proto/schema/rpc/catalog.ts';
 import { refuseReservedWrite } from '../../catalog/reserved-writes.ts';
+import { costOf, type Writer } from '../../leader/rate-limits.ts';
 import { catalogRead } from '../../reads/catalog.ts';
 import { defineMethods } from '../method.ts';
 import { indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';
 import { limitedToRights, requireWrite } from './catalog-access.ts';
+import { leaderTasksOf } from './context.ts';
 
 /** Maximum bytes of one registration, as Consul's limit for a value. */
 const writeBytesMax = 512 * 1024;
@@ -25,12 +27,20 @@ export const catalogMethods = defineMethods(catalogRpc, {
     access: requireWrite,
     runsOn: 'leader',
     idempotency: ({ idempotencyKey }) => (idempotencyKey === null ? 'notIdempotent' : 'idempotent'),
-    handle: async ({ body, idempotencyKey }, { consensus, caller }) => {
+    handle: async ({ body, idempotencyKey }, { context, consensus, caller }) => {
       refuseReservedWrite(body, consensus.fsm.state.catalog);
-      const { index, offset } = await consensus.raftNode.propose(
-        limitedToRights(body, caller),
-        idempotencyKey,
-        writeBytesMax,
+      const { rateLimits, sizeLimit } = leaderTasksOf(context);
+      const allowed = limitedToRights(body, caller);
+      const command = allowed.kind === 'catalog.register' ? { ...allowed, limit: sizeLimit } : allowed;
+      const [node, events] =
+        body.kind === 'catalog.register' ? [body.node.name, body.checks.length + 2] : [body.node, 1];
+      // A token for a service must not use up what the agent of the node needs to report its failures.
+      const access = caller.access();
+      const writer: Writer = access.allows('node:write', node)
+        ? { kind: 'node', node }
+        : { kind: 'token', node, accessorId: access.accessorId };
+      const { index, offset } = await rateLimits.write(writer, costOf(body, events), () =>
+        consensus.raftNode.propose(command, idempotencyKey, writeBytesMax),
       );
       return { index, offset };
     },

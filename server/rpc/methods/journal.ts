@@ -1,5 +1,6 @@
 /** Journals of agents, and the comparisons of anti-entropy. */
-import { ExpectedError } from '../../../proto/errors.ts';
+
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
 import { isLivenessCheckId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
@@ -7,9 +8,11 @@ import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { hashRows } from '../../../proto/schema/rows-digest.ts';
 import { journalRpc } from '../../../proto/schema/rpc/journal.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import type { CommandBody } from '../../fsm/command.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
+import { proposeForNode } from './limited-write.ts';
 
 type Delivery = ParamsOf<'journal.deliver'>;
 
@@ -22,14 +25,16 @@ export const journalMethods = defineMethods(journalRpc, {
     runsOn: 'leader',
     idempotency: 'idempotent',
     paramsForLeader: afterWait,
-    handle: async (params, { context, consensus }) => {
+    handle: async (params, request) => {
+      const { context } = request;
       const { clock } = context;
       const receivedMs = clock.nowMs();
       const lateMs = params.sentAtMs === undefined ? 0 : clock.wallMs() - params.sentAtMs;
       if (Math.abs(lateMs) > lateMsMax) return { revision: 0, lateMs };
       await leaderTasksOf(context).liveness().ensureNode(params.identity);
       const { sentAtMs: _, ...body } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
-      const { revision } = await consensus.raftNode.propose({ kind: 'journal', v: 1, ...body });
+      const command = { kind: 'journal', v: 1, ...body, limit: leaderTasksOf(context).sizeLimit } as const;
+      const { revision } = await proposeForAgent(request, command, body.records.length);
       if (revision >= (params.records[0]?.revision ?? 0)) synced(context, params.identity);
       return { revision };
     },
@@ -53,7 +58,8 @@ export const journalMethods = defineMethods(journalRpc, {
     runsOn: 'leader',
     idempotency: 'idempotent',
     readBarrier: 'default',
-    handle: async (params, { context, consensus, caller }) => {
+    handle: async (params, request) => {
+      const { context, consensus, caller } = request;
       const { identity } = params;
       // The node may have been revoked during the read barrier, and `ensureNode` would let it back in.
       requireOwnNode(context, caller, identity);
@@ -64,12 +70,31 @@ export const journalMethods = defineMethods(journalRpc, {
         const text = `${identity.node} has left, and gossip does not report it as alive yet`;
         throw new ExpectedError('BUSY', text);
       }
-      const { repairs, revision } = await consensus.raftNode.propose({ kind: 'sync', v: 1, ...params });
+      const command = { kind: 'sync', v: 1, ...params, limit: leaderTasksOf(context).sizeLimit } as const;
+      const rows =
+        params.services.length +
+        params.checks.length +
+        consensus.fsm.state.catalog.sizeOf(identity.node).rows;
+      const { repairs, revision } = await proposeForAgent(request, command, rows);
       synced(context, identity);
       return { repairs, revision };
     },
   },
 });
+
+/** An agent that has to wait does reach the servers, so it must not get the warning `_agent_sync` as well. */
+async function proposeForAgent<Body extends Extract<CommandBody, { kind: 'journal' | 'sync' }>>(
+  request: MethodRequest,
+  command: Body,
+  events: number,
+) {
+  try {
+    return await proposeForNode(request, command.identity.node, command, events);
+  } catch (error) {
+    if (isExpected(error, 'RATE_LIMITED')) synced(request.context, command.identity);
+    throw error;
+  }
+}
 
 /** The request as the agent would have sent it `waitedMs` later. */
 function afterWait(params: Delivery, waitedMs: number): Delivery {

@@ -1,4 +1,5 @@
 /** Observations of agents for the leader, and the probes with which it verifies them. */
+
 import type { Rpc } from '../../../proto/rpc.ts';
 import { livenessRpc, type Observation } from '../../../proto/schema/rpc/liveness.ts';
 import { aged, observationOf } from '../../liveness/observation.ts';
@@ -6,6 +7,7 @@ import { pingNode } from '../../liveness/ping-node.ts';
 import { type Caller, requireAgent, verifyAgent } from '../caller.ts';
 import { defineMethods } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
+import { proposeForNode } from './limited-write.ts';
 
 /** A running agent answers from memory. */
 const agentTimeoutMs = 1_000;
@@ -24,10 +26,12 @@ export const livenessMethods = defineMethods(livenessRpc, {
     paramsForLeader: ({ observations }, waitedMs) => ({
       observations: observations.map((observation) => aged(observation, waitedMs)),
     }),
-    handle: async ({ observations }, { context, caller }) => {
-      await leaderTasksOf(context)
+    handle: async ({ observations }, request) => {
+      await leaderTasksOf(request.context)
         .liveness()
-        .observe(observations, caller.kind === 'local');
+        .observe(observations, request.caller.kind === 'local', (observer, absence) =>
+          proposeForNode(request, observer, absence, 2),
+        );
       return {};
     },
   },

@@ -21,6 +21,7 @@ import { serviceCounts } from '../../problems/service-counts.ts';
 import { requireNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
+import { proposeForNode } from './limited-write.ts';
 
 export const problemMethods = defineMethods(problemsRpc, {
   'problems.list': {
@@ -54,9 +55,9 @@ export const problemMethods = defineMethods(problemsRpc, {
     access: (identity, { context, caller }) => requireNode(context, caller, identity),
     runsOn: 'leader',
     idempotency: 'idempotent',
-    handle: async ({ node, nodeId }, { consensus }) => {
-      if (consensus.fsm.state.catalog.node(node)?.id !== nodeId) return {};
-      await consensus.raftNode.propose({ kind: 'node.retire', v: 1, node, isLeaving: true });
+    handle: async ({ node, nodeId }, request) => {
+      if (request.consensus.fsm.state.catalog.node(node)?.id !== nodeId) return {};
+      await proposeForNode(request, node, { kind: 'node.retire', v: 1, node, isLeaving: true }, 0);
       return {};
     },
   },

@@ -15,6 +15,10 @@ const advice: Readonly<Record<ErrorCode, string>> = {
   STORE_FULL: 'Delete keys, or raise `limits.kv_max_store_size` on all servers. Nothing was written.',
   BUSY: 'Retry after a pause, with fewer requests at a time.',
   TOO_MANY_READS: 'Repeat the read later, or ask for less with a filter. Writes and events are not affected.',
+  RATE_LIMITED:
+    'Repeat the write after the seconds in `Retry-After`. See [Limits for each node](../node-limits.md).',
+  NODE_FULL:
+    'Remove services or checks of the node, or raise [its limit](../node-limits.md). Nothing was registered.',
   BAD_REQUEST: 'Correct the field or parameter that the message names.',
   PERMISSION_DENIED: 'Use a token with the right that the message names.',
   TOKEN_UNKNOWN: 'The token is wrong, deleted or expired. Use another one.',

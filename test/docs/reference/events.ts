@@ -59,6 +59,7 @@ const causes: Readonly<Record<EventCause, string>> = {
   reap: 'Gossip no longer knows the member; see `reconnect_timeout`.',
   stale: 'The newest result is too old; see `stale_after`.',
   overflow: 'The journal was full.',
+  limit: 'The node has reached one of [its limits](../node-limits.md).',
   security: 'Gossip that the agent has rejected.',
   raft: 'An election, or a change of the Raft configuration.',
   late: 'It happened while the servers had no leader. `ObservedAt` is the original time.',

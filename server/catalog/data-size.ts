@@ -1,0 +1,21 @@
+/** Every value counts with at least this many bytes, so that a list of empty strings is not free. */
+const valueBytes = 8;
+
+/**
+ * The size of plain data in bytes: its strings in UTF-8, its keys, and 8 bytes for each value. For example, `{ id: 'db' }` has
+ * 8 + 2 + 8 + 2 = 20. The result does not depend on the order of keys or on the size of numbers, so it is the same on all servers.
+ */
+export function dataSize(value: unknown): number {
+  if (typeof value === 'string') return valueBytes + Buffer.byteLength(value);
+  if (typeof value !== 'object' || value === null) return value === undefined ? 0 : valueBytes;
+  let bytes = valueBytes;
+  if (Array.isArray(value)) {
+    for (const item of value) bytes += dataSize(item);
+    return bytes;
+  }
+  for (const key in value) {
+    const inner = (value as Record<string, unknown>)[key];
+    if (inner !== undefined) bytes += key.length + dataSize(inner);
+  }
+  return bytes;
+}
