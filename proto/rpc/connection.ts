@@ -15,6 +15,7 @@
  *
  * `dispatcher.ts` handles the calls of the other side.
  */
+
 import { decode, encode } from '../codec.ts';
 import { ExpectedError } from '../errors.ts';
 import type { Clock, Endpoint } from '../host.ts';
@@ -42,6 +43,7 @@ import {
   frameBytesMax,
   headerBytes,
 } from './frames.ts';
+import type { HandshakeHost } from './handshake/handshake.ts';
 import {
   checkRole,
   foreignCluster,
@@ -69,7 +71,11 @@ export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate'> 
   /** See `HandshakeHost`. */
   readonly seenNonces: Set<string>;
   /** See `HandshakeHost`. */
-  identity(): Pick<RpcPeer, 'kind'>;
+  readonly identity: HandshakeHost['identity'];
+  /** Called after received bytes were handled. */
+  readonly onData?: () => void;
+  /** See `DispatcherHost`. */
+  readonly onRefused?: (method: string, bytes: number) => void;
 }
 
 export class RpcConnection implements Rpc {
@@ -148,6 +154,11 @@ export class RpcConnection implements Rpc {
    */
   get waitingBytes(): number {
     return this.#writeBuffer.waitingBytes;
+  }
+
+  /** Received bytes of a frame that is not complete yet. */
+  get incompleteBytes(): number {
+    return this.#reader.pendingBytes;
   }
 
   /** Called once, when the connection can no longer be used for new calls. */
@@ -261,6 +272,7 @@ export class RpcConnection implements Rpc {
   #receive(chunk: Uint8Array): void {
     this.#reader.push(chunk);
     this.#drain();
+    this.#host.onData?.();
   }
 
   #drain(): void {

@@ -38,6 +38,8 @@ export interface DispatcherHost {
   readonly clock: Clock;
   readonly handlers: Handlers;
   readonly onBug: (error: unknown, method: string) => void;
+  /** Called for each call that has failed, with the size of its request. */
+  readonly onRefused?: (method: string, bytes: number) => void;
 }
 
 export class Dispatcher {
@@ -101,7 +103,7 @@ export class Dispatcher {
     for (const id of [...this.#streams.keys()]) this.#stopStream(id);
   }
 
-  async #answer(id: number, { method, params, token }: Request): Promise<void> {
+  async #answer(id: number, { method, params, token, bytes }: Request): Promise<void> {
     if (this.#calls.size >= callsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
     const window = new SendWindow(answerWindowBytes);
     this.#calls.set(id, window);
@@ -112,6 +114,7 @@ export class Dispatcher {
     } catch (error) {
       this.#report(error, method);
       if (this.#calls.has(id)) this.#fail(id, error);
+      this.#host.onRefused?.(method, bytes);
     } finally {
       this.#calls.delete(id);
     }
@@ -188,6 +191,7 @@ interface Request {
   readonly token: string | undefined;
   /** Credit of a stream in bytes; 0 for calls and messages. */
   readonly credit: number;
+  readonly bytes: number;
 }
 
 function decodeRequest(frame: Frame): Request {
@@ -199,6 +203,7 @@ function decodeRequest(frame: Frame): Request {
   return {
     method,
     params,
+    bytes: frame.body.length,
     token: typeof token === 'string' ? token : undefined,
     credit: frame.kind === 'open' ? decodeCredit(credit) : 0,
   };

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { WholeSystem } from './cluster.ts';
+
+test('an agent at its rate limit keeps its changes, delivers each once, and gets only that warning', async () => {
+  const system = await WholeSystem.create({ seed: 'rate-limit', servers: 1, agents: 1 });
+  const limits = { nodeRowsMax: 100, eventsKeptMax: 1_600, nodeEventsPerSecond: 1 };
+  for (const host of system.hosts) host.configure = (config) => ({ ...config, ...limits });
+  system.start();
+  await system.clock.settleFor(20_000);
+  const { last } = system.referenceLog;
+  const { local } = system.clients[0]!.api!;
+  const outputs = Array.from({ length: 600 }, (_, at) => `${at}`);
+  for (const output of outputs)
+    local.state.record({
+      kind: 'event',
+      event: 'agent.clock_jumped',
+      output,
+      evidence: null,
+      observedAtMs: system.clock.wallMs(),
+    });
+  await system.clock.settleFor(520_000);
+  const events = system.referenceLog.events.slice(last);
+  expect(events.filter(({ Kind }) => Kind === 'agent.clock_jumped').map(({ Output }) => Output)).toEqual(
+    outputs,
+  );
+  expect(events.filter(({ Kind }) => Kind !== 'agent.clock_jumped')).toMatchObject([
+    { Kind: 'check.added', Check: '_agent_rate_limit' },
+    { Kind: 'check.removed', Check: '_agent_rate_limit' },
+  ]);
+});
