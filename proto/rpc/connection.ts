@@ -43,7 +43,6 @@ import {
   frameBytesMax,
   headerBytes,
 } from './frames.ts';
-import type { HandshakeHost } from './handshake/handshake.ts';
 import {
   checkRole,
   foreignCluster,
@@ -59,7 +58,7 @@ import { EncodedPiece, joinPieces, LargeAnswer } from './large-answer.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
-export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate'> {
+export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate' | 'identity'> {
   readonly clock: Clock;
   readonly handlers: Handlers;
   /** Runs a function after the current event was handled: `process.nextTick`, or `queueMicrotask` in virtual time. */
@@ -70,8 +69,6 @@ export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate'> 
   readonly ownToken?: () => string | undefined;
   /** See `HandshakeHost`. */
   readonly seenNonces: Set<string>;
-  /** See `HandshakeHost`. */
-  readonly identity: HandshakeHost['identity'];
   /** Called after received bytes were handled. */
   readonly onData?: () => void;
   /** See `DispatcherHost`. */

@@ -100,3 +100,22 @@ test('all connections receive a new cluster id', async () => {
   await clock.settleFor(1);
   expect(agent.peer.clusterId).toBe('c1');
 });
+
+test('a host keeps its 16 newest connections, and other hosts keep theirs', async () => {
+  const { clock, listener, caller } = await serving();
+  const other = await connectRpc(at, caller('a2'));
+  const connections = [];
+  for (let count = 0; count < 20; count++) connections.push(await connectRpc(at, caller('a1')));
+  await clock.settleFor(10);
+  expect(connections.findIndex(({ usable }) => usable)).toBe(4);
+  expect(other.usable).toBe(true);
+  expect(listener.stats()).toMatchObject({ connections: 17 });
+});
+
+test('a request of an agent above 9 MiB fails, and its connection stays open', async () => {
+  const { caller } = await serving();
+  const connection = await connectRpc(at, caller('a1'));
+  const params = { padding: new Uint8Array(10 * 1024 * 1024) } as never;
+  await expect(connection.call('status', params)).rejects.toMatchObject({ code: 'TOO_LARGE' });
+  expect((await connection.call('status', {})).term).toBe(1);
+});

@@ -10,20 +10,14 @@ test('an agent at its rate limit keeps its changes, delivers each once, and gets
   const { last } = system.referenceLog;
   const { local } = system.clients[0]!.api!;
   const outputs = Array.from({ length: 600 }, (_, at) => `${at}`);
-  for (const output of outputs)
-    local.state.record({
-      kind: 'event',
-      event: 'agent.clock_jumped',
-      output,
-      evidence: null,
-      observedAtMs: system.clock.wallMs(),
-    });
+  for (const [at, output] of outputs.entries())
+    local.agentChecks.report('config', output, at % 2 ? 'critical' : 'warning');
   await system.clock.settleFor(520_000);
-  const events = system.referenceLog.events.slice(last);
-  expect(events.filter(({ Kind }) => Kind === 'agent.clock_jumped').map(({ Output }) => Output)).toEqual(
+  const events = system.referenceLog.events.slice(last).filter(({ To }) => To !== 'pending');
+  expect(events.filter(({ Check }) => Check === '_agent_config').map(({ Output }) => Output)).toEqual(
     outputs,
   );
-  expect(events.filter(({ Kind }) => Kind !== 'agent.clock_jumped')).toMatchObject([
+  expect(events.filter(({ Check }) => Check !== '_agent_config')).toMatchObject([
     { Kind: 'check.added', Check: '_agent_rate_limit' },
     { Kind: 'check.removed', Check: '_agent_rate_limit' },
   ]);
