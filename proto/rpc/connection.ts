@@ -248,6 +248,11 @@ export class RpcConnection implements Rpc {
     await this.closed;
   }
 
+  /** Closes the connection at once, because its host has too many or they use too much memory. */
+  drop(reason: string): void {
+    this.#fail(new HandshakeError('too_many_connections', 'BUSY', reason));
+  }
+
   #request(method: string, params: unknown, credit: number, given?: string): Uint8Array {
     const token = given ?? this.#host.ownToken?.();
     // The server would close the connection for a larger frame.

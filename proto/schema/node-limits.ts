@@ -9,10 +9,10 @@ export interface NodeLimits {
   readonly bytesPerSecond: number;
 }
 
-/** A host with 2,000 checks that all have 4 KiB of output uses about half of the size. */
+/** A host with 2,000 checks that all have 4 KiB of output uses about three quarters of the size. */
 export const nodeLimitsDefault: NodeLimits = {
   rowsMax: 10_000,
-  bytesMax: 16 * 1024 * 1024,
+  bytesMax: 12 * 1024 * 1024,
   eventsPerSecond: 20,
   bytesPerSecond: 256 * 1024,
 };

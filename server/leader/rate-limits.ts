@@ -127,7 +127,7 @@ export class RateLimits {
     const { eventsMax = retentionDefaults.eventsMax } = this.#leader.retention;
     return {
       rate: { events: eventsPerSecond, bytes: bytesPerSecond },
-      burst: { events: Math.max(2 * rowsMax, eventsMax / 8), bytes: 2 * bytesMax },
+      burst: { events: Math.max(2 * rowsMax, eventsMax / 8), bytes: 1.5 * bytesMax },
     };
   }
 

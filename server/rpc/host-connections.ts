@@ -11,6 +11,8 @@ import { agentFrameBytesMax } from '../../proto/rpc/frames.ts';
 const connectionsMax = 16;
 /** After a refused request, the host is not read for as long as that request would take at this speed: 1 s for 4 MiB. */
 const refusedBytesPerMs = 4 * 1024;
+/** Smaller requests count four times, up to this pause, because many small records take longer to validate than one large value. */
+const shortPauseMsMax = 250;
 /** An agent passes on the writes of API clients, which are smaller than this. Their errors must not delay its own reports. */
 const clientWriteBytesMax = 2 * 1024 * 1024;
 
@@ -49,7 +51,8 @@ export class HostConnections {
 
   onRefused(method: string, bytes: number): void {
     if (!method.startsWith('journal.') && bytes <= clientWriteBytesMax) return;
-    const delayMs = Math.floor(bytes / refusedBytesPerMs);
+    const transferMs = bytes / refusedBytesPerMs;
+    const delayMs = Math.floor(Math.max(transferMs, Math.min(shortPauseMsMax, 4 * transferMs)));
     if (delayMs === 0) return;
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#clock.nowMs()) + delayMs;
     this.#pause();
@@ -67,7 +70,7 @@ export class HostConnections {
   }
 
   #drop(connection: RpcConnection): void {
-    this.#streams.get(connection)?.destroy();
+    connection.drop('this host has too many connections, or too many incomplete requests');
     this.#streams.delete(connection);
   }
 }

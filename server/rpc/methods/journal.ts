@@ -8,6 +8,7 @@ import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { hashRows } from '../../../proto/schema/rows-digest.ts';
 import { journalRpc } from '../../../proto/schema/rpc/journal.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import { dataSize } from '../../catalog/data-size.ts';
 import type { CommandBody } from '../../fsm/command.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
@@ -18,6 +19,8 @@ type Delivery = ParamsOf<'journal.deliver'>;
 
 /** See `sentAtMs` of `journal.deliver`. */
 const lateMsMax = 500;
+/** Keeps the Raft entries of one host small. An agent splits a larger batch. The largest output of a check has 1 MiB. */
+const deliveryBytesMax = 2 * 1024 * 1024;
 
 export const journalMethods = defineMethods(journalRpc, {
   'journal.deliver': {
@@ -31,6 +34,8 @@ export const journalMethods = defineMethods(journalRpc, {
       const receivedMs = clock.nowMs();
       const lateMs = params.sentAtMs === undefined ? 0 : clock.wallMs() - params.sentAtMs;
       if (Math.abs(lateMs) > lateMsMax) return { revision: 0, lateMs };
+      if (dataSize(params.records) > deliveryBytesMax)
+        throw new ExpectedError('TOO_LARGE', `journal records have more than ${deliveryBytesMax} bytes`);
       await leaderTasksOf(context).liveness().ensureNode(params.identity);
       const { sentAtMs: _, ...body } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
       const command = { kind: 'journal', v: 1, ...body, limit: leaderTasksOf(context).sizeLimit } as const;

@@ -21,8 +21,8 @@ test('corrections of anti-entropy have the cause sync', () => {
   expect(sync(harness, 2, checks, [serviceOf('shop')])).toMatchObject({ repairs: 4, revision: 2 });
   expect(new Set(harness.events.map((event) => event.Cause))).toEqual(new Set(['sync']));
   expect(harness.newEvents()).toEqual([
-    'service.registered >',
     'check.removed passing>',
+    'service.registered >',
     'check.changed passing>critical',
     'check.added >passing',
   ]);
