@@ -37,6 +37,8 @@ export interface ByteStream {
   mayBeServer?(): boolean;
   /** Null or missing if the other side showed none. */
   certificate?(): PeerCertificate | null;
+  /** True if each chunk of `onData` is a new buffer that only the receiver has. */
+  readonly hasOwnChunks?: boolean;
   /** Starts the delivery of events. A later call replaces the receiver. */
   receive(events: ByteStreamEvents): void;
   /** Stops or continues the delivery of data, so that the other side has to wait. Default: the stream cannot pause. */

@@ -113,6 +113,7 @@ export class RpcConnection implements Rpc {
     this.#stream = stream;
     this.#reader = result.reader;
     this.#reader.bytesMax = this.#peer.kind === 'server' || this.dialed ? frameBytesMax : agentFrameBytesMax;
+    this.#reader.freesChunks = stream.hasOwnChunks === true && !this.dialed && this.#peer.kind !== 'server';
     this.#calls = new PendingCalls(host.clock);
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;

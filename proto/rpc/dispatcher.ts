@@ -5,10 +5,11 @@
 import { decode } from '../codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { Clock } from '../host.ts';
+import { freeBuffer } from '../listeners/free-buffer.ts';
 import type { RpcHandlers, RpcPeer } from '../rpc.ts';
 import { encodeError } from './error-codec.ts';
 import { answerWindowBytes, SendWindow } from './flow-control.ts';
-import { encodeFrame, type Frame } from './frames.ts';
+import { encodeFrame, type Frame, headerBytes, ownBufferBytesMin } from './frames.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
 import { ResultSender } from './result-sender.ts';
 import type { WriteBuffer } from './write-buffer.ts';
@@ -200,13 +201,24 @@ function decodeRequest(frame: Frame): Request {
     throw new HandshakeError('invalid', 'PROTOCOL', `${frame.kind} frame without a method name`);
   }
   const [method, params, credit, token] = body as [string, ...unknown[]];
+  const bytes = frame.body.length;
+  // Large requests would otherwise pile up until the next garbage collection. Only byte fields are views of the frame.
+  const hasOwnBuffer = bytes > ownBufferBytesMin && frame.body.byteOffset === headerBytes;
+  if (hasOwnBuffer && !mayHaveBytes(params, 16)) freeBuffer(new Uint8Array(frame.body.buffer));
   return {
     method,
     params,
-    bytes: frame.body.length,
+    bytes,
     token: typeof token === 'string' ? token : undefined,
     credit: frame.kind === 'open' ? decodeCredit(credit) : 0,
   };
+}
+
+/** Also true for a value that is nested more than `depth` levels. */
+function mayHaveBytes(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  if (value instanceof Uint8Array || depth === 0) return true;
+  return Object.values(value).some((inner) => mayHaveBytes(inner, depth - 1));
 }
 
 function decodeCredit(value: unknown): number {

@@ -9,6 +9,7 @@
  * Numbers are big endian. Memory is allocated for received bytes only, never for the announced length.
  */
 import { ExpectedError } from '../errors.ts';
+import { freeBuffer } from '../listeners/free-buffer.ts';
 
 /** These numbers are the wire format. New ones can be added; existing ones never change. */
 export const frameKinds = {
@@ -56,6 +57,9 @@ export interface Frame {
   readonly body: Uint8Array;
 }
 
+/** No later frame shares the buffer of a frame whose body is larger than this, so its reader may free that buffer. */
+export const ownBufferBytesMin = 256 * 1024;
+
 const nothing = new Uint8Array(0);
 
 /** Throws TOO_LARGE when the other side would reject the body. */
@@ -76,6 +80,8 @@ export function encodeFrame(kind: FrameKind, id: number, body: Uint8Array = noth
 
 /** Splits a byte stream into frames. After an error the stream cannot be used any more. */
 export class FrameReader {
+  /** Set it if nobody else uses the pushed chunks. Their memory is then freed as soon as they are copied into a frame. */
+  freesChunks = false;
   #bytesMax: number;
   #chunks: Uint8Array[] = [];
   #bytes = 0;
@@ -119,7 +125,8 @@ export class FrameReader {
       id: bytes.readUInt32BE(lengthBytes + 1),
       body: bytes.subarray(headerBytes, this.#wanted),
     };
-    this.#keep(bytes.subarray(this.#wanted));
+    const rest = bytes.subarray(this.#wanted);
+    this.#keep(frame.body.length > ownBufferBytesMin ? Buffer.from(rest) : rest);
     return frame;
   }
 
@@ -130,6 +137,8 @@ export class FrameReader {
       this.#chunks.length === 1
         ? Buffer.from(first.buffer, first.byteOffset, first.byteLength)
         : Buffer.concat(this.#chunks, this.#bytes);
+    // Earlier frames may be views of the first chunk.
+    if (this.freesChunks) for (const chunk of this.#chunks.slice(1)) freeBuffer(chunk);
     this.#chunks = [whole];
     return whole;
   }

@@ -83,6 +83,7 @@ export function listenTcp(at: Endpoint, onSocket: OnSocket, onRejected: OnReject
 
 /** A connected socket as a byte stream. A close before `receive` is reported afterwards. */
 export class SocketStream implements ByteStream {
+  readonly hasOwnChunks = true;
   readonly remote: Endpoint;
   readonly budgeted: BudgetedConnection | undefined;
   readonly mayBeServer: () => boolean;

@@ -51,12 +51,12 @@ async function listening(rules: () => TlsMaterial | null) {
   });
   const address = await listener.start();
   onTestFinished(() => listener.stop());
-  const dial = (own: TlsMaterial | null, kind: RpcIdentity['kind'] = 'agent') =>
+  const dial = (own: TlsMaterial | null, kind: RpcIdentity['kind'] = 'agent', name = 'caller') =>
     connectRpc(
       address,
       host(
         tlsNetwork(() => own),
-        'caller',
+        name,
         kind,
       ),
     );
@@ -189,8 +189,8 @@ test('more agents than there is room for handshakes connect at once from one add
   const { listener, dial } = await listening(() => material('server'));
   const own = material('member');
   // As agents do, they try again after a timeout.
-  const connect = (): Promise<unknown> => dial(own).catch(connect);
-  await Promise.all(Array.from({ length: 300 }, connect));
+  const connect = (name: string): Promise<unknown> => dial(own, 'agent', name).catch(() => connect(name));
+  await Promise.all(Array.from({ length: 300 }, (_, at) => connect(`agent-${at}`)));
   expect(listener.stats()).toMatchObject({ connections: 300, rejected_too_many_connections: 0 });
 });
 
