@@ -1,7 +1,7 @@
 /** The rules for every path of the API: access, methods, bodies and errors. Routes contain only what is special about them. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
 import type { BudgetedConnection, ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
 import { answerChallenge } from './access/agent-proof.ts';
 import {
@@ -202,6 +202,8 @@ function cleaned(rawPath: string): string {
   return rawPath === '/v1/kv' ? '/v1/kv/' : rawPath.replace(/(?:\/|%2F){2,}/gi, '/');
 }
 
-function errorResponse({ code, status, message }: ExpectedError): ApiResponse {
-  return text(status, message, code === 'TOO_MANY_READS' ? { 'Retry-After': '1' } : {});
+function errorResponse(error: ExpectedError): ApiResponse {
+  const { status, message } = error;
+  const seconds = Math.ceil((retryAfterMsOf(error) ?? 1_000) / 1_000);
+  return text(status, message, status === 429 ? { 'Retry-After': String(seconds) } : {});
 }

@@ -15,6 +15,7 @@
  *
  * `dispatcher.ts` handles the calls of the other side.
  */
+
 import { decode, encode } from '../codec.ts';
 import { ExpectedError } from '../errors.ts';
 import type { Clock, Endpoint } from '../host.ts';
@@ -33,7 +34,15 @@ import type { ByteStream } from './byte-stream.ts';
 import { Dispatcher, type Handlers } from './dispatcher.ts';
 import { decodeError } from './error-codec.ts';
 import { answerWindowBytes, ReceiveWindow, windowBytes } from './flow-control.ts';
-import { encodeFrame, type Frame, type FrameKind, type FrameReader, frameBytesMax } from './frames.ts';
+import {
+  agentFrameBytesMax,
+  encodeFrame,
+  type Frame,
+  type FrameKind,
+  type FrameReader,
+  frameBytesMax,
+  headerBytes,
+} from './frames.ts';
 import {
   checkRole,
   foreignCluster,
@@ -49,7 +58,7 @@ import { EncodedPiece, joinPieces, LargeAnswer } from './large-answer.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
-export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate'> {
+export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate' | 'identity'> {
   readonly clock: Clock;
   readonly handlers: Handlers;
   /** Runs a function after the current event was handled: `process.nextTick`, or `queueMicrotask` in virtual time. */
@@ -60,6 +69,10 @@ export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate'> 
   readonly ownToken?: () => string | undefined;
   /** See `HandshakeHost`. */
   readonly seenNonces: Set<string>;
+  /** Called after received bytes were handled. */
+  readonly onData?: () => void;
+  /** See `DispatcherHost`. */
+  readonly onRefused?: (method: string, bytes: number) => void;
 }
 
 export class RpcConnection implements Rpc {
@@ -99,7 +112,8 @@ export class RpcConnection implements Rpc {
     this.#host = host;
     this.#stream = stream;
     this.#reader = result.reader;
-    this.#reader.bytesMax = frameBytesMax;
+    this.#reader.bytesMax = this.#peer.kind === 'server' || this.dialed ? frameBytesMax : agentFrameBytesMax;
+    this.#reader.freesChunks = stream.hasOwnChunks === true && !this.dialed && this.#peer.kind !== 'server';
     this.#calls = new PendingCalls(host.clock);
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
@@ -138,6 +152,11 @@ export class RpcConnection implements Rpc {
    */
   get waitingBytes(): number {
     return this.#writeBuffer.waitingBytes;
+  }
+
+  /** Received bytes of a frame that is not complete yet. */
+  get incompleteBytes(): number {
+    return this.#reader.pendingBytes;
   }
 
   /** Called once, when the connection can no longer be used for new calls. */
@@ -230,10 +249,18 @@ export class RpcConnection implements Rpc {
     await this.closed;
   }
 
+  /** Closes the connection at once, because its host has too many or they use too much memory. */
+  drop(reason: string): void {
+    this.#fail(new HandshakeError('too_many_connections', 'BUSY', reason));
+  }
+
   #request(method: string, params: unknown, credit: number, given?: string): Uint8Array {
     const token = given ?? this.#host.ownToken?.();
-    if (token !== undefined) return encode([method, params, credit, token]);
-    return encode(credit === 0 ? [method, params] : [method, params, credit]);
+    // The server would close the connection for a larger frame.
+    const isClient = this.dialed && this.#host.identity().kind !== 'server';
+    const limit = isClient ? { bytesMax: agentFrameBytesMax - headerBytes } : undefined;
+    if (token !== undefined) return encode([method, params, credit, token], limit);
+    return encode(credit === 0 ? [method, params] : [method, params, credit], limit);
   }
 
   #nextId(): number {
@@ -248,6 +275,7 @@ export class RpcConnection implements Rpc {
   #receive(chunk: Uint8Array): void {
     this.#reader.push(chunk);
     this.#drain();
+    this.#host.onData?.();
   }
 
   #drain(): void {

@@ -5,10 +5,11 @@
 import { decode } from '../codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { Clock } from '../host.ts';
+import { freeBuffer } from '../listeners/free-buffer.ts';
 import type { RpcHandlers, RpcPeer } from '../rpc.ts';
 import { encodeError } from './error-codec.ts';
 import { answerWindowBytes, SendWindow } from './flow-control.ts';
-import { encodeFrame, type Frame } from './frames.ts';
+import { encodeFrame, type Frame, headerBytes, ownBufferBytesMin } from './frames.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
 import { ResultSender } from './result-sender.ts';
 import type { WriteBuffer } from './write-buffer.ts';
@@ -38,6 +39,8 @@ export interface DispatcherHost {
   readonly clock: Clock;
   readonly handlers: Handlers;
   readonly onBug: (error: unknown, method: string) => void;
+  /** Called for each call that has failed, with the size of its request. */
+  readonly onRefused?: (method: string, bytes: number) => void;
 }
 
 export class Dispatcher {
@@ -101,7 +104,7 @@ export class Dispatcher {
     for (const id of [...this.#streams.keys()]) this.#stopStream(id);
   }
 
-  async #answer(id: number, { method, params, token }: Request): Promise<void> {
+  async #answer(id: number, { method, params, token, bytes }: Request): Promise<void> {
     if (this.#calls.size >= callsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
     const window = new SendWindow(answerWindowBytes);
     this.#calls.set(id, window);
@@ -112,6 +115,7 @@ export class Dispatcher {
     } catch (error) {
       this.#report(error, method);
       if (this.#calls.has(id)) this.#fail(id, error);
+      this.#host.onRefused?.(method, bytes);
     } finally {
       this.#calls.delete(id);
     }
@@ -188,6 +192,7 @@ interface Request {
   readonly token: string | undefined;
   /** Credit of a stream in bytes; 0 for calls and messages. */
   readonly credit: number;
+  readonly bytes: number;
 }
 
 function decodeRequest(frame: Frame): Request {
@@ -196,12 +201,24 @@ function decodeRequest(frame: Frame): Request {
     throw new HandshakeError('invalid', 'PROTOCOL', `${frame.kind} frame without a method name`);
   }
   const [method, params, credit, token] = body as [string, ...unknown[]];
+  const bytes = frame.body.length;
+  // Large requests would otherwise pile up until the next garbage collection. Only byte fields are views of the frame.
+  const hasOwnBuffer = bytes > ownBufferBytesMin && frame.body.byteOffset === headerBytes;
+  if (hasOwnBuffer && !mayHaveBytes(params, 16)) freeBuffer(new Uint8Array(frame.body.buffer));
   return {
     method,
     params,
+    bytes,
     token: typeof token === 'string' ? token : undefined,
     credit: frame.kind === 'open' ? decodeCredit(credit) : 0,
   };
+}
+
+/** Also true for a value that is nested more than `depth` levels. */
+function mayHaveBytes(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  if (value instanceof Uint8Array || depth === 0) return true;
+  return Object.values(value).some((inner) => mayHaveBytes(inner, depth - 1));
 }
 
 function decodeCredit(value: unknown): number {

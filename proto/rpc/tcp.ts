@@ -83,6 +83,7 @@ export function listenTcp(at: Endpoint, onSocket: OnSocket, onRejected: OnReject
 
 /** A connected socket as a byte stream. A close before `receive` is reported afterwards. */
 export class SocketStream implements ByteStream {
+  readonly hasOwnChunks = true;
   readonly remote: Endpoint;
   readonly budgeted: BudgetedConnection | undefined;
   readonly mayBeServer: () => boolean;
@@ -124,6 +125,11 @@ export class SocketStream implements ByteStream {
     this.#socket.resume();
     const closed = this.#closed;
     if (closed !== undefined) queueMicrotask(() => events.onClose(closed.error));
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused) this.#socket.pause();
+    else this.#socket.resume();
   }
 
   write(bytes: Uint8Array): void {

@@ -2,17 +2,19 @@
  * RPC server: accepts streams, performs the handshakes and keeps the connections. Rejected connections are counted by reason
  * and logged. Until its handshake is complete, a caller counts in the budget of the port (`proto/rpc/tcp.ts`).
  */
+
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import type { ByteStream, StreamServer } from '../../proto/rpc/byte-stream.ts';
 import type { RpcHost } from '../../proto/rpc/client.ts';
 import { RpcConnection } from '../../proto/rpc/connection.ts';
-import { handshake, rejectCaller } from '../../proto/rpc/handshake/handshake.ts';
+import { type HandshakeResult, handshake, rejectCaller } from '../../proto/rpc/handshake/handshake.ts';
 import {
   HandshakeError,
   type HandshakeErrorReason,
   handshakeErrorReasons,
 } from '../../proto/rpc/handshake/handshake-error.ts';
+import { HostConnections } from './host-connections.ts';
 
 /** Every agent of a large cluster has one connection. */
 export const connectionsMax = 16_384;
@@ -38,6 +40,7 @@ export class RpcListener {
   readonly #host: RpcHost;
   readonly #options: ListenerOptions;
   readonly #connections = new Set<RpcConnection>();
+  readonly #byHost = new Map<string, HostConnections>();
   readonly #handshakes = new Set<ByteStream>();
   readonly #rejected = new Map<HandshakeErrorReason, number>(
     handshakeErrorReasons.map((reason) => [reason, 0]),
@@ -99,8 +102,11 @@ export class RpcListener {
     try {
       const result = await handshake(stream, 'listener', this.#host);
       stream.budgeted?.release();
-      const connection = new RpcConnection(stream, 'listener', result, this.#host);
-      this.#add(connection);
+      this.#add(
+        result.peer.kind === 'server'
+          ? new RpcConnection(stream, 'listener', result, this.#host)
+          : this.#connectClient(stream, result),
+      );
     } catch (error) {
       // The budget reports the connections that it closes.
       if (!(stream.budgeted?.isEvicted && error instanceof HandshakeError))
@@ -108,6 +114,25 @@ export class RpcListener {
     } finally {
       this.#handshakes.delete(stream);
     }
+  }
+
+  #connectClient(stream: ByteStream, result: HandshakeResult): RpcConnection {
+    // Only an enrolled host proves its name. Other agents may share an address and a certificate.
+    const key =
+      stream.certificate?.()?.enrolledAs ?? `${stream.remote.host} ${result.peer.node} ${result.peer.nodeId}`;
+    const ofHost = this.#byHost.get(key) ?? new HostConnections(this.#host.clock);
+    this.#byHost.set(key, ofHost);
+    const connection = new RpcConnection(stream, 'listener', result, {
+      ...this.#host,
+      onData: () => ofHost.onData(),
+      onRefused: (method, bytes) => ofHost.onRefused(method, bytes),
+    });
+    ofHost.add(connection, stream);
+    void connection.closed.then(() => {
+      ofHost.remove(connection);
+      if (ofHost.isEmpty && this.#byHost.get(key) === ofHost) this.#byHost.delete(key);
+    });
+    return connection;
   }
 
   #reject(stream: ByteStream): void {

@@ -1,4 +1,5 @@
 /** Three rollcall servers and three etcd servers on fixed loopback ports. Both flush to disk on every commit. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { nodeFlagsOfService } from '../service-flags.ts';
@@ -19,6 +20,12 @@ export interface ComparedServers {
 export async function startRollcall(folder: string): Promise<ComparedServers> {
   const http = (number: number) => 19_500 + number;
   const rpc = (number: number) => 19_800 + number;
+  // These benchmarks measure the servers, with far more writes for one node than its default limits allow.
+  const config = join(folder, 'limits.json');
+  writeFileSync(
+    config,
+    JSON.stringify({ limits: { node_events_per_second: 1e6, node_bytes_per_second: 1e9 } }),
+  );
   const programs = numbers.map((number) => {
     const data = join(folder, `rollcall-${number}`);
     const ports = ['--http-port', http(number), '--serf-port', 19_300 + number, '--server-port', rpc(number)];
@@ -26,6 +33,7 @@ export async function startRollcall(folder: string): Promise<ComparedServers> {
       ...nodeFlagsOfService(),
       ...[rollcall, 'agent', '--server', '--bootstrap-expect', '3', '--node', `bench-${number}`],
       ...['--bind', '127.0.0.1', '--client', '127.0.0.1', '--join', '127.0.0.1:19301', '--data-dir', data],
+      ...['--config', config],
       ...['--dns-port', '-1', '--log-level', 'error', ...ports.map(String)],
     ]);
   });
