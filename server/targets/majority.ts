@@ -15,6 +15,15 @@ export interface Majority {
   readonly isChecked: boolean;
   /** An agent has no usable result yet, but will have one. */
   readonly isWaiting: boolean;
+  /** At least half of the agents, including the awaited ones, see something worse than `status`. */
+  readonly isHalfWorse: boolean;
+}
+
+/** Whether a result counts for a check with the status `current`. */
+export function isUsable(result: AgentResult, current: string): boolean {
+  if (result === undefined || !severities.includes(result.status)) return false;
+  // The thresholds of a check, such as failures_before_critical, also hold for an agent that has just taken over.
+  return result.isConfirmed || result.status === current || !severities.includes(current);
 }
 
 /**
@@ -30,25 +39,23 @@ export function majorityOf(current: string, reported: readonly AgentResult[]): M
   let awaited = 0;
   for (const result of reported) {
     if (result?.status === 'refused' || result?.status === 'stale') continue;
-    const severity = severities.indexOf(result?.status ?? '');
-    // The thresholds of a check, such as failures_before_critical, also hold for an agent that has just taken over.
-    const counts = severity !== -1 && (result!.isConfirmed || now === -1 || severity === now);
-    if (counts) results.push(severity);
+    if (isUsable(result, current)) results.push(severities.indexOf(result!.status));
     else awaited += 1;
   }
   const isChecked = reported.some(
     (result) => result !== undefined && result.status !== 'refused' && result.status !== 'stale',
   );
   const isWaiting = awaited > 0;
-  if (results.length === 0) return { status: current, isTie: false, isChecked, isWaiting };
+  if (results.length === 0)
+    return { status: current, isTie: false, isChecked, isWaiting, isHalfWorse: false };
   results.sort();
   const total = results.length + awaited;
   const lowest = results[Math.floor((total - 1) / 2) - awaited] ?? 0;
   const highest = results[Math.floor(total / 2)] ?? severities.length - 1;
   const isTie = !isWaiting && lowest !== highest;
-  if (now === -1)
-    return { status: lowest === highest ? severities[lowest]! : current, isTie, isChecked, isWaiting };
-  return { status: severities[Math.min(highest, Math.max(lowest, now))]!, isTie, isChecked, isWaiting };
+  const next = now === -1 && lowest !== highest ? now : Math.min(highest, Math.max(lowest, now));
+  const isHalfWorse = 2 * results.filter((severity) => severity > Math.max(0, next)).length >= total;
+  return { status: severities[next] ?? current, isTie, isChecked, isWaiting, isHalfWorse };
 }
 
 /** The output of the check: what the majority saw, and for a failure also who saw what. */

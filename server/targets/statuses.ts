@@ -3,6 +3,7 @@
 import { builtInChecks, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
 import type { Target } from '../../proto/schema/definitions/applied.ts';
+import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import type { AgentView, TargetStatus } from '../../proto/schema/rpc/applied.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
@@ -11,7 +12,8 @@ import { parsedOrNull, unreadableText } from '../applied/definitions.ts';
 import type { AppliedRow } from '../fsm/applied-state.ts';
 import type { TargetUpdate } from '../fsm/commands/applied.ts';
 import type { LeaderContext } from '../leader/context.ts';
-import { type Majority, majorityOf, outputOf, summaryOf } from './majority.ts';
+import { AwaitedAgents, restartMs } from './awaited.ts';
+import { isUsable, type Majority, majorityOf, outputOf, summaryOf } from './majority.ts';
 import type { Reports } from './reports.ts';
 
 /** A tie or a lack of results is a problem after this many intervals. A check with `cron` counts as one with this interval. */
@@ -20,20 +22,24 @@ const cronIntervalMs = 60_000;
 /** Bounds of the time without any result. The lower one is for a takeover or a restart of the only agent. */
 const uncheckedMsMin = 15_000;
 const uncheckedMsMax = 60_000;
-/** An agent that was lost without a replacement counts as awaited for this time: its restart must not leave the others to decide. */
-const lostMs = 30_000;
 
+type Leader = Pick<LeaderContext, 'clock' | 'state' | 'gossip'>;
 type Check = Pick<TargetUpdate, 'check' | 'status' | 'output'>;
 
 export class TargetStatuses {
-  readonly #leader: Pick<LeaderContext, 'state' | 'gossip'>;
+  readonly #leader: Leader;
   readonly #reports: Reports;
   /** Since when a check has had a tie, or no agent, by `tie TARGET/CHECK` and `unchecked TARGET/CHECK`. Each round makes it anew. */
   #since = new Map<string, number>();
-  /** By target: how many agents it had before it lost some, and until when they are awaited. */
+  /** By the definition of a target and the id of its check, so that a changed definition starts all waits again. */
+  readonly #awaited = new WeakMap<AppliedRow, Map<string, AwaitedAgents>>();
+  /**
+   * By target: how many agents it had before it lost some without a replacement, and until when they are awaited. The restart of an
+   * agent must not leave the others to decide.
+   */
   readonly #lost = new Map<string, { readonly agents: number; readonly untilMs: number }>();
 
-  constructor(leader: Pick<LeaderContext, 'state' | 'gossip'>, reports: Reports) {
+  constructor(leader: Leader, reports: Reports) {
     this.#leader = leader;
     this.#reports = reports;
   }
@@ -45,7 +51,7 @@ export class TargetStatuses {
     const since = new Map<string, number>();
     const lastedMs = (key: string) => nowMs - since.set(key, before.get(key) ?? nowMs).get(key)!;
     yield* forEachSliced(rows, (row) => {
-      if (row.kind === 'targets') this.#compareTarget(row, lastedMs, updates);
+      if (row.kind === 'targets') this.#compareTarget(row, nowMs, lastedMs, updates);
       this.#compareName(row, updates);
     });
     this.#since = since;
@@ -54,7 +60,7 @@ export class TargetStatuses {
   /** Call it before the target gets fewer agents than it should have. */
   noteLoss(name: string, nowMs: number): void {
     const agents = Math.max(this.#agents({ name }).length, this.#lost.get(name)?.agents ?? 0);
-    this.#lost.set(name, { agents, untilMs: nowMs + lostMs });
+    this.#lost.set(name, { agents, untilMs: nowMs + restartMs });
   }
 
   isWaiting(row: AppliedRow, { checks }: Target): boolean {
@@ -70,7 +76,12 @@ export class TargetStatuses {
     return { name: row.name, checks };
   }
 
-  #compareTarget(row: AppliedRow, lastedMs: (key: string) => number, updates: TargetUpdate[]): void {
+  #compareTarget(
+    row: AppliedRow,
+    nowMs: number,
+    lastedMs: (key: string) => number,
+    updates: TargetUpdate[],
+  ): void {
     const { name, revision } = row;
     const { catalog, applied } = this.#leader.state();
     // An `apply` may have replaced it since the round began.
@@ -86,7 +97,11 @@ export class TargetStatuses {
     let isDecided = true;
     for (const check of this.#ownChecks(row)) {
       const { id, status: current } = check;
-      const { status, isTie, isChecked, isWaiting } = this.#majority(row, id, current);
+      const definition = target?.checks.find((each) => each.definition.id === id)?.definition;
+      this.#noteAwaited(row, check, definition, nowMs);
+      const { status, isChecked, isWaiting, ...majority } = this.#majority(row, id, current);
+      // When half of the agents see a failure, it does not matter whether the others contradict them or say nothing.
+      const isTie = majority.isTie || majority.isHalfWorse;
       isDecided &&= !isTie && !isWaiting;
       if (status !== current) {
         const views = this.#views(row, id);
@@ -96,8 +111,7 @@ export class TargetStatuses {
         if (output !== check.output) update({ check: id, status, output }, null);
       }
       if (isChecked && !isTie) continue;
-      const intervalMs = target?.checks.find(({ definition }) => definition.id === id)?.definition.intervalMs;
-      const limitMs = intervalsMax * (intervalMs || cronIntervalMs);
+      const limitMs = intervalsMax * (definition?.intervalMs || cronIntervalMs);
       if (isTie) {
         if (lastedMs(`tie ${name}/${id}`) >= limitMs) ties.push(id);
       } else if (current !== 'stale') {
@@ -114,6 +128,28 @@ export class TargetStatuses {
       const output = ties.map((id) => tieText(id, this.#views(row, id))).join('\n');
       update({ check: disagreement.id, status: 'warning', output }, this.#views(row, ties[0]!));
     } else if (hasTie && isDecided) update({ check: disagreement.id, status: '', output: '' }, null);
+  }
+
+  /** Counts how long each agent has had no usable result for this check. */
+  #noteAwaited(
+    row: AppliedRow,
+    { id, status }: CheckRow,
+    definition: CheckDefinition | undefined,
+    nowMs: number,
+  ): void {
+    const agents = this.#agents(row);
+    const results = agents.map((node) => this.#reports.resultOf(node, row.name, id, row.revision));
+    const usable = results.filter((result) => isUsable(result, status)).length;
+    const expected = Math.max(1, agents.length, this.#lost.get(row.name)?.agents ?? 0);
+    // A stale check hides nothing, and agents that return to it need their whole time.
+    if (usable === expected || (usable === 0 && status === 'stale')) {
+      this.#awaited.get(row)?.delete(id);
+      return;
+    }
+    const ofTarget = this.#awaited.get(row) ?? new Map<string, AwaitedAgents>();
+    const awaited = ofTarget.get(id) ?? new AwaitedAgents(this.#leader.clock, definition);
+    this.#awaited.set(row, ofTarget.set(id, awaited));
+    for (const [at, node] of agents.entries()) awaited.note(node, results[at], status, nowMs);
   }
 
   /**
@@ -159,15 +195,17 @@ export class TargetStatuses {
   }
 
   #majority(row: AppliedRow, check: string, current: string): Majority {
-    const reported = this.#agents(row).map((node) =>
-      this.#reports.resultOf(node, row.name, check, row.revision),
-    );
+    const awaited = this.#awaited.get(row)?.get(check);
+    const reported = this.#agents(row).map((node) => {
+      const result = this.#reports.resultOf(node, row.name, check, row.revision);
+      return awaited === undefined ? result : awaited.counted(node, result);
+    });
     const majority = majorityOf(current, reported);
     const lost = (this.#lost.get(row.name)?.agents ?? 0) - reported.length;
     if (lost <= 0 || majority.status === current) return majority;
     // A tie among the remaining agents still counts from its start.
-    const { status } = majorityOf(current, [...reported, ...Array<undefined>(lost)]);
-    return { ...majority, status, isWaiting: majority.isWaiting || status === current };
+    const { status, isHalfWorse } = majorityOf(current, [...reported, ...Array<undefined>(lost)]);
+    return { ...majority, status, isHalfWorse, isWaiting: majority.isWaiting || status === current };
   }
 
   #views(row: AppliedRow, check: string): AgentView[] {

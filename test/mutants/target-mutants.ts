@@ -17,7 +17,7 @@ export const targetMutants: readonly Mutant[] = [
     bug: 'the first result of an agent that has taken over counts despite failures_before_critical',
     test,
     file: 'server/targets/majority.ts',
-    from: 'result!.isConfirmed || ',
+    from: 'result.isConfirmed || ',
     to: 'result !== undefined || ',
   },
   {
