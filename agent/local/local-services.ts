@@ -26,6 +26,12 @@ import { ValueHistory } from './value-history.ts';
 
 export type LocalSettings = Pick<AgentConfig, 'services' | 'checks' | 'enableScriptChecks'>;
 
+/** What the token of an API client may do besides its registration. */
+export interface ClientRights {
+  /** With `node:write` for this node, its checks override fleet checks with the same id. Default: false. */
+  readonly hasNodeWrite?: boolean;
+}
+
 export interface LocalServicesPorts {
   readonly node: string;
   readonly clock: Clock;
@@ -110,7 +116,7 @@ export class LocalServices {
     return diffDefinitions(before, this.#registered());
   }
 
-  /** Replaces all fleet checks. One runs while no local check has its id, and while this host has its service, if it names one. */
+  /** Replaces all fleet checks. One runs while this host has its service, if it names one, unless the administrator of the host has defined a check with its id. */
   setApplied(checks: readonly CheckDefinition[]): void {
     const before = this.#applied;
     this.#applied = new Map(checks.map((check) => [check.id, check]));
@@ -125,11 +131,26 @@ export class LocalServices {
     const { registrations } = this.#ports;
     for (const definition of this.#applied.values()) {
       const { id, serviceId } = definition;
-      if ((registrations.sourceOf(id) ?? 'applied') !== 'applied' || registrations.check(id) === definition)
-        continue;
-      if (serviceId === '' || registrations.service(serviceId) !== undefined)
-        this.#putCheck(definition, 'applied');
+      if (registrations.isOfAdministrator(id) || registrations.check(id) === definition) continue;
+      if (!this.#hasOwner(serviceId)) continue;
+      if (registrations.sourceOf(id) === 'api') {
+        this.#ports.onDropped(id, 'a fleet check has this id, and the client did not have node:write');
+        // Otherwise the fleet check would start with the status that the client has chosen.
+        this.#removeCheck(id);
+      }
+      this.#putCheck(definition, 'applied');
     }
+  }
+
+  /** Whether this host has the service of a check. '' stands for the node. */
+  #hasOwner(serviceId: string): boolean {
+    return serviceId === '' || this.#ports.registrations.service(serviceId) !== undefined;
+  }
+
+  /** Whether a fleet check with this id is meant to run on this host, now or as soon as it has the service `addedService`. */
+  hasFleetCheck(id: string, addedService = ''): boolean {
+    const serviceId = this.#applied.get(id)?.serviceId;
+    return serviceId !== undefined && (serviceId === addedService || this.#hasOwner(serviceId));
   }
 
   async stop(): Promise<void> {
@@ -167,9 +188,10 @@ export class LocalServices {
   }
 
   /** Throws BAD_REQUEST when the id is that of a check of another service. */
-  registerCheck(definition: CheckDefinition): void {
+  registerCheck(definition: CheckDefinition, { hasNodeWrite }: ClientRights = {}): void {
     this.#assertIdIsFree(definition);
-    this.#putCheck(definition, 'api');
+    this.#putCheck(definition, 'api', hasNodeWrite);
+    this.#runApplied();
   }
 
   /** Returns false if there is no such check. Throws BAD_REQUEST for a built-in check and for a fleet check. */
@@ -215,7 +237,7 @@ export class LocalServices {
    * Checks of the service that the definition does not contain stay, unless `replaceChecks` is set. Throws BAD_REQUEST when a check has
    * the id of another service's check.
    */
-  registerService(definition: ServiceDefinition, options: { replaceChecks: boolean }): void {
+  registerService(definition: ServiceDefinition, options: ClientRights & { replaceChecks: boolean }): void {
     for (const check of definition.checks) this.#assertIdIsFree(check);
     this.#aliases.batch(() => {
       if (options.replaceChecks) {
@@ -224,7 +246,7 @@ export class LocalServices {
           if (!kept.has(id) && this.#ports.registrations.sourceOf(id) !== 'applied') this.#removeCheck(id);
         }
       }
-      this.#putService(definition, 'api');
+      this.#putService(definition, 'api', options.hasNodeWrite);
       this.#runApplied();
     });
   }
@@ -250,14 +272,14 @@ export class LocalServices {
     await Promise.all([this.#ports.registrations.saved(), this.#maintenance.saved()]);
   }
 
-  #putService(definition: ServiceDefinition, source: Source): void {
-    this.#ports.registrations.putService(definition, source);
+  #putService(definition: ServiceDefinition, source: Source, hasNodeWrite = false): void {
+    this.#ports.registrations.putService(definition, source, hasNodeWrite);
     this.#ports.state.putService(rowOf(definition));
     for (const check of definition.checks) this.#run(check);
   }
 
-  #putCheck(definition: CheckDefinition, source: Source): void {
-    this.#ports.registrations.putCheck(definition, source);
+  #putCheck(definition: CheckDefinition, source: Source, hasNodeWrite = false): void {
+    this.#ports.registrations.putCheck(definition, source, hasNodeWrite);
     this.#run(definition);
   }
 
@@ -300,8 +322,9 @@ export class LocalServices {
 
   /** The catalog entry comes first, because the runner may change its status at once. */
   #run(definition: CheckDefinition): void {
-    const { state, node } = this.#ports;
+    const { state, node, registrations } = this.#ports;
     const { spec } = definition;
+    const isFleetCheck = registrations.sourceOf(definition.id) === 'applied';
     const isLocalAlias = spec.type === 'alias' && (spec.node === '' || spec.node === node);
     // The status of a refusal says nothing about the check, nor the reverse.
     const known = state.check(definition.id);
@@ -319,7 +342,7 @@ export class LocalServices {
       output: '',
       serviceId: definition.serviceId,
       type: definition.spec.type,
-      definition: withLabels(definition),
+      definition: { ...withLabels(definition), ...(isFleetCheck && { FleetCheck: true }) },
     });
     this.#runner.put(definition);
     this.#removals.update(definition, this.#runner.view(definition.id));

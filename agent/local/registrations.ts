@@ -18,6 +18,8 @@ export interface StoredValue<T> {
 export interface ApiRegistrations {
   readonly services: readonly ServiceDefinition[];
   readonly checks: readonly CheckDefinition[];
+  /** Ids of the checks whose client had `node:write`. */
+  readonly byNodeWriter?: readonly string[];
 }
 
 interface Registered<Definition> {
@@ -32,14 +34,17 @@ export class Registrations {
   readonly #checks = new Map<string, Registered<CheckDefinition>>();
   /** Ids of the checks of each service; '' has those of the node. */
   readonly #checksOf = new Map<string, Set<string>>();
+  /** Ids of the checks of API clients that had `node:write`. */
+  readonly #byNodeWriter: Set<string>;
   /** Definitions of API clients have changed since the last save. */
   #isDue = false;
 
   constructor(stored: StoredValue<ApiRegistrations>) {
     this.#stored = stored;
-    const { services, checks } = stored.read() ?? { services: [], checks: [] };
+    const { services, checks, byNodeWriter } = stored.read() ?? { services: [], checks: [] };
+    this.#byNodeWriter = new Set(byNodeWriter);
     for (const definition of services) this.#services.set(definition.id, { definition, source: 'api' });
-    for (const definition of checks) this.#setCheck(definition, 'api');
+    for (const definition of checks) this.#setCheck(definition, 'api', this.#byNodeWriter.has(definition.id));
   }
 
   service(id: string): ServiceDefinition | undefined {
@@ -52,6 +57,11 @@ export class Registrations {
 
   sourceOf(checkId: string): Source | undefined {
     return this.#checks.get(checkId)?.source;
+  }
+
+  /** Whether the administrator of the host has defined this check: in a file, or through the API with `node:write`. */
+  isOfAdministrator(checkId: string): boolean {
+    return this.sourceOf(checkId) === 'file' || this.#byNodeWriter.has(checkId);
   }
 
   services(): readonly ServiceDefinition[] {
@@ -71,15 +81,15 @@ export class Registrations {
     return fromApi(this.#checks);
   }
 
-  putService(definition: ServiceDefinition, source: Source): void {
+  putService(definition: ServiceDefinition, source: Source, hasNodeWrite = false): void {
     this.#noteDue(source, this.#services.get(definition.id)?.source);
     this.#services.set(definition.id, { definition, source });
-    for (const check of definition.checks) this.#setCheck(check, source);
+    for (const check of definition.checks) this.#setCheck(check, source, hasNodeWrite);
     this.#save();
   }
 
-  putCheck(definition: CheckDefinition, source: Source): void {
-    this.#setCheck(definition, source);
+  putCheck(definition: CheckDefinition, source: Source, hasNodeWrite = false): void {
+    this.#setCheck(definition, source, hasNodeWrite);
     this.#save();
   }
 
@@ -127,10 +137,11 @@ export class Registrations {
     const ids = this.#checksOf.get(serviceId)!;
     ids.delete(id);
     if (ids.size === 0) this.#checksOf.delete(serviceId);
+    this.#byNodeWriter.delete(id);
     return this.#checks.delete(id);
   }
 
-  #setCheck(definition: CheckDefinition, source: Source): void {
+  #setCheck(definition: CheckDefinition, source: Source, hasNodeWrite: boolean): void {
     const { id, serviceId } = definition;
     const before = this.#checks.get(id);
     this.#noteDue(source, before?.source);
@@ -138,6 +149,8 @@ export class Registrations {
       this.#checksOf.get(before.definition.serviceId)?.delete(id);
     }
     this.#checks.set(id, { definition, source });
+    if (hasNodeWrite) this.#byNodeWriter.add(id);
+    else this.#byNodeWriter.delete(id);
     const ids = this.#checksOf.get(serviceId);
     if (ids === undefined) this.#checksOf.set(serviceId, new Set([id]));
     else ids.add(id);
@@ -151,7 +164,11 @@ export class Registrations {
   #save(): void {
     if (!this.#isDue) return;
     this.#isDue = false;
-    this.#stored.write({ services: fromApi(this.#services), checks: fromApi(this.#checks) });
+    this.#stored.write({
+      services: fromApi(this.#services),
+      checks: fromApi(this.#checks),
+      byNodeWriter: [...this.#byNodeWriter],
+    });
   }
 }
 

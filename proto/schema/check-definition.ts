@@ -53,6 +53,8 @@ export const catalogDefinition = z.strictObject({
   StartPeriodMs: z.number().nonnegative().optional(),
   AffectsDiscovery: flag,
   Scheduled: flag,
+  /** The agent runs this check because of `rollcall apply`. */
+  FleetCheck: flag,
   Labels: mapOf(z.string().max(4_096), labelsMax),
   DependsOn: z
     .array(z.strictObject({ Node: text, Service: text, Check: text }))

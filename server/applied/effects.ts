@@ -1,5 +1,5 @@
 /** Tells the author of an `apply` which hosts it affects, and what will not work as written. */
-import type { NodeRow } from '../../proto/schema/catalog.ts';
+import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import type { FleetCheck, Target } from '../../proto/schema/definitions/applied.ts';
 import type { AppliedChange } from '../../proto/schema/rpc/applied.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
@@ -27,8 +27,10 @@ export function* effectsOf(
     );
   const affected = (before: AppliedRow | undefined, after: FleetCheck | null) => {
     const checks = [before === undefined ? null : parsedOrNull('fleet_checks', before), after];
+    const runningOn = (check: FleetCheck) =>
+      hostsOf(check).filter((host) => localCheckOn(state, host, check)?.serviceId !== '');
     const names = new Set(
-      checks.flatMap((check) => (check === null ? [] : hostsOf(check).map(({ name }) => name))),
+      checks.flatMap((check) => (check === null ? [] : runningOn(check).map(({ name }) => name))),
     );
     return { count: names.size, names: [...names].sort().slice(0, hostNamesMax) };
   };
@@ -53,7 +55,7 @@ export function* effectsOf(
   // Thousands of targets usually have the same requirements, and then the same warning.
   const targets = new Map<string, [first: Target, names: string[]]>();
   for (const { kind, definition } of plan.given) {
-    if (kind === 'fleet_checks') warnings.push(...fleetWarnings(definition, hostsOf(definition)));
+    if (kind === 'fleet_checks') warnings.push(...fleetWarnings(state, definition, hostsOf(definition)));
     if (kind === 'targets') {
       const key = `${definition.agents} ${requirementsKey(definition)}`;
       const group = targets.get(key) ?? [definition, []];
@@ -74,7 +76,16 @@ export function* effectsOf(
   };
 }
 
-function fleetWarnings(check: FleetCheck, hosts: readonly NodeRow[]): string[] {
+/**
+ * The check of this host that has the id of the fleet check, but is not the fleet check. A check of the node always overrides the fleet
+ * check, because only a file or `node:write` can define it. For a check of a service, only the agent knows who has defined it.
+ */
+function localCheckOn({ catalog }: Readonly<State>, host: NodeRow, check: FleetCheck): CheckRow | undefined {
+  const row = catalog.check(host.name, check.definition.id);
+  return row?.definition.FleetCheck ? undefined : row;
+}
+
+function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonly NodeRow[]): string[] {
   const subject = `fleet_checks ${check.name}`;
   const { serviceId } = check.definition;
   if (hosts.length === 0) {
@@ -82,16 +93,24 @@ function fleetWarnings(check: FleetCheck, hosts: readonly NodeRow[]): string[] {
     return [`${subject}: no host matches its selector${service}, so it runs nowhere until one does`];
   }
   const refusing = new Map<string, string[]>();
+  const withServiceCheck: string[] = [];
   for (const row of hosts) {
-    const reason = refusalOn(row, [check]);
+    const local = localCheckOn(state, row, check);
+    if (local?.serviceId) withServiceCheck.push(row.name);
+    const reason = local?.serviceId === '' ? 'a local check has the same id' : refusalOn(row, [check]);
     if (reason === null) continue;
     const names = refusing.get(reason) ?? [];
     refusing.set(reason, names);
     names.push(row.name);
   }
-  return [...refusing].map(
+  const warnings = [...refusing].map(
     ([reason, names]) => `${subject}: will not run on ${joinNames(names)}, because ${reason}`,
   );
+  if (withServiceCheck.length === 0) return warnings;
+  return [
+    ...warnings,
+    `${subject}: a service on ${joinNames(withServiceCheck)} has a check with the same id. If that check comes from a file or from a token with node:write, the fleet check will not run there. Otherwise the service loses its check`,
+  ];
 }
 
 function targetWarning({ select, checks, spread }: Target, agents: readonly NodeRow[]): string | null {

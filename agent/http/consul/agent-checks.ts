@@ -92,7 +92,8 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
   }
   requireOwnerWrite(request.access, context, serviceId);
   requireReplacedChecks(request.access, context, [definition]);
-  context.local.registerCheck(withAliasToken(request, definition));
+  const hasNodeWrite = request.access.allows('node:write', context.facts.node);
+  context.local.registerCheck(withAliasToken(request, definition), { hasNodeWrite });
   return empty();
 }
 

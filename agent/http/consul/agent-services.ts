@@ -60,7 +60,11 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
   rejectScripts(definition.checks, context);
   const replaceChecks = request.has('replace-existing-checks');
   const checks = definition.checks.map((check) => withAliasToken(request, check));
-  context.local.registerService(withTaggedAddresses({ ...definition, checks }), { replaceChecks });
+  const hasNodeWrite = request.access.allows('node:write', context.facts.node);
+  context.local.registerService(withTaggedAddresses({ ...definition, checks }), {
+    replaceChecks,
+    hasNodeWrite,
+  });
   return empty();
 }
 

@@ -27,13 +27,18 @@ export function requireCheckUpdate(request: ApiRequest, context: Context, id: st
   if (!request.access.allows('check:write', id)) requireCheckWrite(request, context, id);
 }
 
-/** New checks replace those with the same ids, which may have other owners. Throws PERMISSION_DENIED. */
+/**
+ * New checks replace those with the same ids, which may have other owners. A fleet check belongs to the node, also if it checks a
+ * service. Throws PERMISSION_DENIED.
+ */
 export function requireReplacedChecks(
   access: Access,
   context: Context,
-  added: readonly { readonly id: string }[],
+  added: readonly Pick<CheckDefinition, 'id' | 'serviceId'>[],
 ): void {
   if (access.isUnrestricted) return;
+  if (added.some(({ id, serviceId }) => context.local.hasFleetCheck(id, serviceId)))
+    access.require('node:write', context.facts.node);
   const ids = new Set(added.map(({ id }) => id));
   const replaced = context.local.checks().filter(({ id }) => ids.has(id));
   for (const owner of new Set(replaced.map(({ serviceId }) => serviceId)))

@@ -1,6 +1,6 @@
 /** The rights that `catalog.write` needs. */
 import type { ParamsOf } from '../../../proto/rpc.ts';
-import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import type { CatalogCommand, WireBody } from '../../../proto/schema/command.ts';
 import { hasReservedId } from '../../catalog/reserved-writes.ts';
 import { sameTexts } from '../../fsm/commands/nodes.ts';
@@ -16,6 +16,9 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
     name === undefined || name === ''
       ? access.require('node:write', node)
       : access.require('service:write', name);
+  // A fleet check belongs to the node, also if it checks a service.
+  const requireCheck = (check: CheckRow) =>
+    requireOwner(check.node, check.definition.FleetCheck ? undefined : check.serviceName);
   switch (body.kind) {
     case 'catalog.register': {
       const { node, service, checks } = body;
@@ -34,7 +37,7 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
       }
       for (const { id, serviceId } of checks) {
         const replaced = catalog.check(node.name, id);
-        if (replaced !== undefined) requireOwner(node.name, replaced.serviceName);
+        if (replaced !== undefined) requireCheck(replaced);
         requireOwner(node.name, serviceId === service?.id ? service.name : serviceName(node.name, serviceId));
       }
       return;
@@ -46,6 +49,8 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
       // As in Consul, the right to the node is enough.
       if (access.allows('node:write', node)) return;
       requireOwner(node, serviceName(node, serviceId) ?? check?.serviceName);
+      const isRemoved = (row: CheckRow) => (serviceId === '' ? row === check : row.serviceId === serviceId);
+      for (const row of catalog.checksOf(node).filter(isRemoved)) requireCheck(row);
       return;
     }
     default:
