@@ -60,6 +60,7 @@ const longSuites = [
   'server/notify/outage-replay',
   'server/self-monitoring/delivery',
   'server/self-monitoring/find-warnings',
+  'server/self-monitoring/limit-warnings',
   'server/self-monitoring/quorum-alarm',
   'sim/gossip/dissemination',
   'sim/gossip/lifeguard',

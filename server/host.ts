@@ -2,6 +2,7 @@
 import type { Endpoint } from '../proto/host.ts';
 import type { RaftMessage, ServerId } from '../proto/raft.ts';
 import type { Rpc, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
+import type { ServerUsages } from '../proto/schema/rpc/self-monitoring.ts';
 
 /** Connections to the other servers (`rpc/peer-connections.ts`). */
 export interface ServerLinks {
@@ -25,6 +26,8 @@ export interface ServerTransport {
   start(): Promise<Endpoint>;
   /** Connections that state this node id, the newest first. Includes the agent in this process. */
   agents(nodeId: string): readonly AgentConnection[];
+  /** How much of the limits of the listener is used. A transport without a listener has none. */
+  usages?(): ServerUsages;
   /** Called when this server has joined a cluster. */
   announceCluster(clusterId: string): void;
   stop(): Promise<void>;

@@ -405,7 +405,9 @@ export class Server {
     const { notify = noNotifications } = this.#ports;
     const isWaiting = () => this.#consensus !== consensus;
     this.#monitor?.alarm.stop();
-    this.#monitor = new ServerMonitor({ ...this.#ports, id: this.id, notify, consensus, rpc, isWaiting });
+    const usages = () => this.#transport.usages?.() ?? null;
+    const options = { ...this.#ports, id: this.id, notify, consensus, rpc, isWaiting, usages };
+    this.#monitor = new ServerMonitor(options);
     this.#monitor.alarm.start();
     return this.#monitor;
   }

@@ -140,6 +140,11 @@ export class RpcConnection implements Rpc {
     return this.#writeBuffer.waitingBytes;
   }
 
+  /** The number of streams that the other side has open. */
+  get servedStreams(): number {
+    return this.#dispatcher.streams;
+  }
+
   /** Called once, when the connection can no longer be used for new calls. */
   onUnusable(run: () => void): void {
     this.#onUnusable = run;

@@ -62,6 +62,10 @@ export class Dispatcher {
     return this.#calls.size === 0 && this.#streams.size === 0;
   }
 
+  get streams(): number {
+    return this.#streams.size;
+  }
+
   /** Throws a `HandshakeError` for an invalid frame. `onIdle` is called whenever a call or stream has ended. */
   receive(frame: Frame, onIdle: () => void): void {
     const { kind, id, body } = frame;

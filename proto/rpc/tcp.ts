@@ -45,7 +45,7 @@ export function dialTcp(to: Endpoint, signal?: AbortSignal): Promise<net.Socket>
 }
 
 /** The HTTP API, checks and files also need file descriptors. */
-const connectionsMax = Math.floor(openFilesMax() * 0.4);
+export const connectionsMax = Math.floor(openFilesMax() * 0.4);
 
 export function listenTcp(at: Endpoint, onSocket: (socket: net.Socket) => void): Promise<StreamServer> {
   return new Promise((resolve, reject) => {

@@ -18,11 +18,10 @@ import { joinNames } from '../../proto/text/join-names.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { type AppliedRow, cronCheckId } from '../fsm/applied-state.ts';
 import { type Definitions, type PutDefinition, takenName } from '../fsm/commands/applied.ts';
+import { sharedLimits } from '../fsm/shared-limits.ts';
 import type { State } from '../fsm/state.ts';
 import { parsedOrNull } from './definitions.ts';
 
-/** Of all stored definitions as JSON. They are in the memory and in the snapshots of every server. */
-const sourcesLengthMax = 6 * 1024 * 1024;
 /** Names of each action in the event. */
 const namesMax = 100;
 
@@ -104,8 +103,10 @@ function* refuseTooMany(given: readonly Given[], kept: readonly AppliedRow[]): W
     const what = full === 'targets' ? 'checks of targets' : full;
     throw invalid(`the servers would have ${counts[full]} ${what}, and the limit is ${appliedMax[full]}`);
   }
-  if (length > sourcesLengthMax) {
-    throw invalid(`the servers would have more than ${sourcesLengthMax / 1024 / 1024} MiB of definitions`);
+  if (length > sharedLimits.definitions.max) {
+    throw invalid(
+      `the servers would have more than ${sharedLimits.definitions.max / 1024 / 1024} MiB of definitions`,
+    );
   }
 }
 

@@ -1,11 +1,9 @@
 /** The commands of auth methods and binding rules. The leader has checked their keys, selectors and names. The messages are Consul's. */
+
 import type { WireBody } from '../../proto/schema/command.ts';
 import { type AclChange, removeToken } from './acl-state.ts';
 import { type ApplyResult, reject, unchanged } from './outcome.ts';
-
-const authMethodsMax = 100;
-/** A login evaluates all rules of its auth method. */
-const bindingRulesMax = 1_000;
+import { sharedLimits, tooMany } from './shared-limits.ts';
 
 /** Creates or replaces it, as in Consul. Its tokens stay as they are. */
 export function applyAuthMethodPut(
@@ -14,8 +12,8 @@ export function applyAuthMethodPut(
 ): ApplyResult {
   const { acl } = change.state;
   const before = acl.authMethods.get(method.name);
-  if (before === undefined && acl.authMethods.size >= authMethodsMax) {
-    return reject('BUSY', `too many auth methods (limit ${authMethodsMax}): remove one first`);
+  if (before === undefined && acl.authMethods.size >= sharedLimits.auth_methods.max) {
+    return tooMany(sharedLimits.auth_methods);
   }
   const { index } = change;
   acl.authMethods.set(method.name, {
@@ -56,8 +54,8 @@ export function applyBindingRulePut(
   if (!acl.authMethods.has(rule.authMethod)) {
     return reject('BAD_REQUEST', `cannot find auth method with name ${JSON.stringify(rule.authMethod)}`);
   }
-  if (create && acl.bindingRules.size >= bindingRulesMax) {
-    return reject('BUSY', `too many binding rules (limit ${bindingRulesMax}): remove one first`);
+  if (create && acl.bindingRules.size >= sharedLimits.binding_rules.max) {
+    return tooMany(sharedLimits.binding_rules);
   }
   const { index } = change;
   acl.bindingRules.set(rule.id, { ...rule, createIndex: before?.createIndex ?? index, modifyIndex: index });

@@ -1,9 +1,9 @@
 /** The commands of roles. The messages are Consul's. */
+
 import type { WireBody } from '../../proto/schema/command.ts';
 import { type AclChange, linkError, linkedId, linkedIds, putToken } from './acl-state.ts';
 import { type ApplyResult, reject, unchanged } from './outcome.ts';
-
-const rolesMax = 10_000;
+import { sharedLimits, tooMany } from './shared-limits.ts';
 
 export function applyRolePut(change: AclChange, { role, create }: WireBody<'acl.role.put'>): ApplyResult {
   const { acl } = change.state;
@@ -19,8 +19,7 @@ export function applyRolePut(change: AclChange, { role, create }: WireBody<'acl.
   }
   const unknown = linkError(acl.policies, policies, 'policy');
   if (unknown !== null) return reject('BAD_REQUEST', unknown);
-  if (create && acl.roles.size >= rolesMax)
-    return reject('BUSY', `too many roles (limit ${rolesMax}): remove one first`);
+  if (create && acl.roles.size >= sharedLimits.roles.max) return tooMany(sharedLimits.roles);
   const { index } = change;
   const policyIds = linkedIds(acl.policies, policies);
   acl.roles.set(role.id, {

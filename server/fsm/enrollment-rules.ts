@@ -1,4 +1,5 @@
 /** Decides whether a host may enroll. The leader asks before it writes, and the state machine again when it applies the command. */
+
 import type { Refusal, RejoinRefusal } from '../../proto/enrollment/exchange.ts';
 import { joinTokenId } from '../../proto/enrollment/join-token.ts';
 import type { EnrollingHost, JoinTokenRow, ListedJoinToken } from '../../proto/schema/rpc/enrollment.ts';
@@ -6,6 +7,7 @@ import type { ProblemsState } from '../problems/state.ts';
 import type { AclState } from './acl-state.ts';
 import type { CoreState } from './core-state.ts';
 import type { EnrollmentState } from './enrollment-state.ts';
+import { sharedLimits } from './shared-limits.ts';
 
 type State = Readonly<CoreState & EnrollmentState & ProblemsState & { acl: AclState }>;
 
@@ -13,9 +15,6 @@ export interface Applicant {
   readonly host: EnrollingHost;
   readonly joinSecretHash: string;
 }
-
-/** Each has three of the 100,000 tokens that the servers store. */
-export const enrolledNodesMax = 25_000;
 
 const newToken = 'run `rollcall join-token create` on a server for a new one';
 
@@ -90,7 +89,7 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
   const isSame = (name: string) => name.toLowerCase() === node.toLowerCase();
   const taken = (name: string) =>
     `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave ${name}\` on a server first`;
-  let hasRoom = state.enrolledNodes.size < enrolledNodesMax;
+  let hasRoom = state.enrolledNodes.size < sharedLimits.enrolled_nodes.max;
   for (const row of state.enrolledNodes.values()) {
     if (isSame(row.node) && !row.isReplaceable) return taken(row.node);
     hasRoom ||= row.isReplaceable;
@@ -102,7 +101,9 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
     if (row.external) return `${row.name} is the name of ${owner}: choose another one with --node`;
     if (row.state !== 'left') return taken(row.name);
   }
-  return hasRoom ? null : `the cluster has ${enrolledNodesMax} enrolled nodes, which is the limit`;
+  return hasRoom
+    ? null
+    : `the cluster has ${sharedLimits.enrolled_nodes.max} enrolled nodes, which is the limit`;
 }
 
 /** A host must not replace the token of somebody else. */

@@ -15,6 +15,7 @@ import { formatDuration } from '../../proto/text/duration.ts';
 import type { Change } from '../fsm/change.ts';
 import type { StateHead } from '../fsm/core-state.ts';
 import { type ApplyResult, reject, unchanged } from '../fsm/outcome.ts';
+import { sharedLimits, tooMany } from '../fsm/shared-limits.ts';
 import type { NodeExitsState } from '../fsm/tables/node-exits.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import type { KeyChange } from './key-store.ts';
@@ -24,7 +25,6 @@ import { isOver, type KvState, pendingWait, type SessionsState, startWait, type 
 export const restartMs = 15_000;
 /** As in Consul, a longer one is stored but not used. */
 const lockDelayMsMax = 60_000;
-const sessionsMax = 50_000;
 /** Keys that an event names, and the characters of each. */
 const namedKeysMax = 10;
 const namedKeyLengthMax = 512;
@@ -50,11 +50,8 @@ export function applyCreate(change: SessionChange, body: { id: string; session: 
       return reject('BAD_REQUEST', `Check '${checkId}' is in critical state`);
     }
   }
-  if (change.state.sessions.size >= sessionsMax) {
-    return reject(
-      'BUSY',
-      `too many sessions (limit ${sessionsMax}): destroy unused ones, or give them a TTL`,
-    );
+  if (change.state.sessions.size >= sharedLimits.sessions.max) {
+    return tooMany(sharedLimits.sessions);
   }
   addSession(change.state, {
     ...session,

@@ -1,5 +1,6 @@
 /** The warnings of the servers about themselves, as problems. */
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
+import { isLimitName, sharedLimits } from '../fsm/shared-limits.ts';
 import type { State } from '../fsm/state.ts';
 import type { ServerWarning } from '../fsm/tables/server-warnings.ts';
 import { subjectOf } from './subject.ts';
@@ -12,9 +13,9 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
     delivery: `Delivery to ${subject}`,
     notify: 'Notifications',
     config: 'Configuration of notifications',
-    store: 'Size of the key/value store',
   };
-  return { node, service: '', check: `_server_${kind}`, name: names[kind] };
+  const name = isLimitName(kind) ? `Limit of ${sharedLimits[kind].what}` : names[kind];
+  return { node, service: '', check: `_server_${kind}`, name };
 }
 
 /** Critical if failures are already going unnoticed. */

@@ -4,10 +4,12 @@ import type { Endpoint } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../proto/rpc/client.ts';
 import type { RpcPeer } from '../../proto/rpc.ts';
+import type { ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import type { EnrollmentSessions } from '../enrollment/sessions.ts';
 import type { AgentConnection, ServerTransport, TransportHost } from '../host.ts';
-import { RpcListener } from './listener.ts';
+import { connectionUsages } from './connection-usage.ts';
+import { connectionsMax, RpcListener } from './listener.ts';
 import { PeerConnections } from './peer-connections.ts';
 
 /** Open RPC requests may finish within this time when the server stops. */
@@ -18,6 +20,8 @@ export interface RpcTransportOptions
   readonly logger: Logger;
   readonly bind: Endpoint;
   readonly advertisedHost: string;
+  /** How many sockets the network accepts, which depends on the limit of open files. Default: any number. */
+  readonly socketsMax?: number;
   /** Methods of the agent in this process. */
   readonly agentHandlers: Handlers;
   /** Default: hosts cannot enroll here. */
@@ -34,6 +38,7 @@ export class RpcTransport implements ServerTransport {
   readonly #identity: () => RpcPeer;
   readonly #listener: RpcListener;
   readonly #advertised: string;
+  readonly #connectionsMax: number;
   readonly #enrollment: EnrollmentSessions | undefined;
   #listening: Promise<Endpoint> | null = null;
 
@@ -41,6 +46,7 @@ export class RpcTransport implements ServerTransport {
     const { clock, random, logger, network, enrollment } = options;
     this.#enrollment = enrollment;
     this.#advertised = options.advertisedHost;
+    this.#connectionsMax = Math.min(connectionsMax, options.socketsMax ?? connectionsMax);
     const rpcHost = makeRpcHost({
       clock,
       random,
@@ -85,6 +91,10 @@ export class RpcTransport implements ServerTransport {
   agents(nodeId: string): readonly AgentConnection[] {
     const connected = this.#agents.get(nodeId) ?? [];
     return nodeId === this.#identity().nodeId ? [this.#localAgent, ...connected] : connected;
+  }
+
+  usages(): ServerUsages {
+    return connectionUsages(this.#listener.connections, this.#connectionsMax);
   }
 
   announceCluster(clusterId: string): void {

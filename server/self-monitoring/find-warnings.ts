@@ -24,8 +24,6 @@ const undeliveredMs = { min: 60_000, max: 90_000 };
 const notifyStuckMs = 45_000;
 /** A disk near its limit must not cause one warning after the other. */
 const diskRecoveryFactor = 1.25;
-/** Shares of the size limit of the key/value store at which its warning begins and ends. */
-const storeShare = { begin: 0.8, end: 0.7 };
 
 export function findWarnings(context: MonitorContext): WarningDraft[] {
   const { leader, probes } = context;
@@ -37,7 +35,6 @@ export function findWarnings(context: MonitorContext): WarningDraft[] {
     ]),
     ...names.map((name) => deliveryWarning(context, name, names)),
     notifyWarning(context),
-    storeWarning(leader),
     ...configWarnings(context),
   ].filter((warning) => warning !== null);
 }
@@ -68,15 +65,6 @@ function diskWarning(leader: LeaderContext, id: ServerId, { space }: ProbeResult
   if (space.freeBytes >= freeBytesMin(space) * (isOpen ? diskRecoveryFactor : 1)) return null;
   const [free, total] = [space.freeBytes, space.totalBytes].map((bytes) => Math.floor(bytes / 2 ** 20));
   const output = `Only ${free} of ${total} MiB are free for data_dir of server ${draft.node}. A server stops when its disk is full.`;
-  return { ...draft, output };
-}
-
-function storeWarning(leader: LeaderContext): WarningDraft | null {
-  const { isOpen, ...draft } = draftOf(leader, 'store', '', leader.id);
-  const { bytes } = leader.state().keys;
-  if (bytes < leader.storeBytesMax * storeShare[isOpen ? 'end' : 'begin']) return null;
-  const [used, limit] = [bytes, leader.storeBytesMax].map((each) => (each / 2 ** 20).toFixed(1));
-  const output = `The key/value store has reached ${used} of at most ${limit} MiB. Writes fail when it is full. Delete keys, or raise limits.kv_max_store_size on all servers.`;
   return { ...draft, output };
 }
 
@@ -129,8 +117,9 @@ function configWarnings({ leader, probes }: MonitorContext): WarningDraft[] {
   });
 }
 
-function draftOf(
-  { state, notify }: LeaderContext,
+/** A warning without its text, and whether it is open already. `server` is the one on whose node it is shown. */
+export function draftOf(
+  { state, notify }: Pick<LeaderContext, 'state' | 'notify'>,
   kind: WarningDraft['kind'],
   subject: string,
   server: ServerId,

@@ -2,6 +2,7 @@
  * The part of self-monitoring that runs on the leader. When rollcall cannot record or deliver, a person must learn it within two minutes:
  * by a notification if a server can send one, and otherwise because the heartbeat stops.
  */
+import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import { plannedOf } from '../fsm/planned-suppression.ts';
 import { findOpenWarning, openWarnings, type WarningDraft } from '../fsm/tables/server-warnings.ts';
@@ -11,6 +12,7 @@ import { namesOf } from '../problems/servers.ts';
 import { Delivery } from './delivery.ts';
 import { findWarnings, type MonitorContext } from './find-warnings.ts';
 import { sendHeartbeats } from './heartbeat.ts';
+import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
 import { WarningSender } from './warning-sender.ts';
 
@@ -38,7 +40,9 @@ export function startLeaderMonitor(
     // Without progress the quorum alarm applies, and everything else would look broken too.
     if (!probes.hasProgress) return;
     forgetOldFailures(context);
-    await recordWarnings(leader, findWarnings(context));
+    const ofLimits = await runSliced(leader.clock, findLimitWarnings(leader, probes.results));
+    if (signal.aborted) return;
+    await recordWarnings(leader, [...findWarnings(context), ...ofLimits]);
     sender.run();
   });
   return delivery;

@@ -10,7 +10,7 @@
 import { isExpected } from '../../proto/errors.ts';
 import type { DiskSpace } from '../../proto/host.ts';
 import type { ServerId } from '../../proto/raft.ts';
-import type { NotifyDigests } from '../../proto/schema/rpc/self-monitoring.ts';
+import type { NotifyDigests, ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
 import { every } from '../../proto/tasks.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { diskTimeoutMs } from './disk-probe.ts';
@@ -23,6 +23,8 @@ export interface ProbeResult {
   /** Successful probes in a row. */
   readonly successes: number;
   readonly space: DiskSpace | null;
+  /** Null if it has not answered this probe. */
+  readonly usages: ServerUsages | null;
   /** From its last answer; null if it has not answered in this term. */
   readonly notify: NotifyDigests | null;
   /** Its monotonic clock minus that of the leader. */
@@ -94,13 +96,19 @@ export class ProgressProbes {
     const { id, clock, rpc, probeSelf } = this.#leader;
     const params = { padding, period };
     try {
-      const { problem, space, notify, nowMs } = await (voter === id
+      const { problem, space, usages, notify, nowMs } = await (voter === id
         ? probeSelf(params)
         : rpc(voter).call('server.probe', params, { timeoutMs }));
-      return { problem, space, notify, clockOffsetMs: nowMs - clock.nowMs() };
+      return { problem, space, usages, notify, clockOffsetMs: nowMs - clock.nowMs() };
     } catch (error) {
       if (!isExpected(error)) throw error;
-      return { problem: 'it does not answer the leader', space: null, notify: null, clockOffsetMs: 0 };
+      return {
+        problem: 'it does not answer the leader',
+        space: null,
+        usages: null,
+        notify: null,
+        clockOffsetMs: 0,
+      };
     }
   }
 }

@@ -13,6 +13,7 @@ import { SentAlarms } from './sent-alarms.ts';
 export interface ServerMonitorOptions extends QuorumAlarmOptions {
   readonly disk: Disk;
   readonly folder: ServerFolder;
+  usages(): ProbeAnswer['usages'];
 }
 
 export class ServerMonitor {
@@ -39,6 +40,7 @@ export class ServerMonitor {
       padding,
       problem: ofRaft ?? problem,
       space,
+      usages: this.#options.usages(),
       notify: digestsOf(notify.config()),
       nowMs: clock.nowMs(),
     };

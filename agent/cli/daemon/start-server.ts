@@ -3,6 +3,7 @@
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
+import { connectionsMax as socketsMax } from '../../../proto/rpc/tcp.ts';
 import { requireFreeSpace } from '../../../proto/store/free-space.ts';
 import { checkCertificate } from '../../../server/enrollment/authority.ts';
 import { EnrollmentSessions } from '../../../server/enrollment/sessions.ts';
@@ -104,6 +105,7 @@ export async function startServer(
           network: context.network,
           bind,
           advertisedHost: config.advertise.host,
+          socketsMax,
           enrollment,
           checkCertificate: (node, certificate) => checkCertificate(state(), node, certificate),
           agentHandlers: context.handlers,

@@ -6,6 +6,18 @@ import { call, noParams } from './wire.ts';
 /** By part of `notify`, such as `routes` or `receiver ops`. Empty on a server that sends nothing. */
 export type NotifyDigests = Readonly<Record<string, string>>;
 
+/** The shared limits that each server has for itself. */
+export const serverLimitNames = ['connections', 'streams'] as const;
+export type ServerLimitName = (typeof serverLimitNames)[number];
+
+export interface ServerUsage {
+  readonly used: number;
+  readonly max: number;
+  /** `user` is a text such as `the address 10.0.0.7`. */
+  readonly largest: { readonly user: string; readonly amount: number };
+}
+export type ServerUsages = Readonly<Record<ServerLimitName, ServerUsage>>;
+
 export interface ProbeAnswer {
   /** That of the request, so that both directions carry large packets. */
   readonly padding: Uint8Array;
@@ -14,6 +26,8 @@ export interface ProbeAnswer {
   /** Null if it is not known. */
   readonly space: DiskSpace | null;
   readonly notify: NotifyDigests;
+  /** Null if they are not known. */
+  readonly usages: ServerUsages | null;
   /** Monotonic clock of this server. */
   readonly nowMs: number;
 }

@@ -1,4 +1,5 @@
 /** Tokens and policies, with the commands of roles and auth methods from their own files. The messages are Consul's. */
+
 import { z } from 'zod';
 import { anonymousId } from '../../../proto/acl/access.ts';
 import {
@@ -31,6 +32,7 @@ import {
   writtenTokens,
 } from '../acl-state.ts';
 import { type ApplyResult, type CommandError, reject, unchanged } from '../outcome.ts';
+import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
 export const aclTable = defineTable({
@@ -100,11 +102,7 @@ export const aclTable = defineTable({
   },
 });
 
-/** Further rows are rejected. */
-const tokensMax = 100_000;
-const policiesMax = 10_000;
-/** Logins must leave room for the tokens of operators, and one workload for the others. */
-const loginTokensMax = 50_000;
+/** One workload must leave room for the logins of the others. */
 const tokensPerJwtMax = 100;
 
 function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.policy.put'>): ApplyResult {
@@ -123,8 +121,8 @@ function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.pol
     const message = 'Changing the Rules for the builtin global-management policy is not permitted';
     return reject('BAD_REQUEST', message);
   }
-  if (acl.policies.size >= policiesMax && create) {
-    return reject('BUSY', `too many policies (limit ${policiesMax}): remove one first`);
+  if (acl.policies.size >= sharedLimits.policies.max && create) {
+    return tooMany(sharedLimits.policies);
   }
   const { index } = change;
   acl.policies.set(policy.id, { ...policy, createIndex: before?.createIndex ?? index, modifyIndex: index });
@@ -206,8 +204,8 @@ function applyLogin(change: AclChange, { token, authMethod, methodIndex, jwtHash
   if ((acl.logins.byJwt.get(jwtHash) ?? 0) >= tokensPerJwtMax) {
     return reject('BUSY', `too many tokens for this JWT (limit ${tokensPerJwtMax}): log out first`);
   }
-  if (acl.logins.all >= loginTokensMax) {
-    return reject('BUSY', `too many tokens from logins (limit ${loginTokensMax}): delete unused ones first`);
+  if (acl.logins.all >= sharedLimits.login_tokens.max) {
+    return tooMany(sharedLimits.login_tokens);
   }
   const result = checkAndStore(change, token, true);
   if (!('error' in result))
@@ -230,8 +228,8 @@ function tokenError(
   }
   if (create && acl.accessors.has(secretHash ?? ''))
     return wrong('Invalid Token: SecretID is already in use');
-  if (create && acl.tokens.size >= tokensMax) {
-    return { code: 'BUSY', message: `too many tokens (limit ${tokensMax}): remove one first` };
+  if (create && acl.tokens.size >= sharedLimits.tokens.max) {
+    return tooMany(sharedLimits.tokens).error;
   }
   const unknown = linkError(acl.policies, policies, 'policy') ?? linkError(acl.roles, roles, 'role');
   return unknown === null ? null : wrong(unknown);

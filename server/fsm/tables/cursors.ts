@@ -1,8 +1,10 @@
 /** The offsets that subscribers have acknowledged. */
+
 import { z } from 'zod';
 import { cursorName } from '../../../proto/schema/command.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
 export interface CursorsState {
@@ -33,15 +35,12 @@ export const cursorsTable = defineTable({
   },
 });
 
-/** Further cursors are rejected. */
-const cursorsMax = 10_000;
-
 /** A cursor never moves back, so a late acknowledgement has no effect. */
 function applyCursorPut(change: Change<CursorsState>, body: { name: string; offset: number }): ApplyResult {
   const { cursors, events } = change.state;
   const known = cursors.get(body.name);
-  if (known === undefined && cursors.size >= cursorsMax) {
-    return reject('BUSY', `too many cursors (limit ${cursorsMax}): remove one first`);
+  if (known === undefined && cursors.size >= sharedLimits.cursors.max) {
+    return tooMany(sharedLimits.cursors);
   }
   if (body.offset > events.last) {
     return reject('OFFSET_FUTURE', `offset ${body.offset} is after the last event, ${events.last}`);

@@ -1,4 +1,5 @@
 /** Join tokens, enrolled nodes and the keys of removed ones. The key of the CA is not here, so no snapshot has it. */
+
 import { z } from 'zod';
 import type { Refusal } from '../../../proto/enrollment/exchange.ts';
 import { joinTokenId } from '../../../proto/enrollment/join-token.ts';
@@ -15,15 +16,10 @@ import {
 import type { ProblemsState } from '../../problems/state.ts';
 import { type AclState, removeToken } from '../acl-state.ts';
 import type { Change } from '../change.ts';
-import {
-  type Applicant,
-  enrolledNodesMax,
-  isRepetition,
-  joinTokenState,
-  refusalOf,
-} from '../enrollment-rules.ts';
+import { type Applicant, isRepetition, joinTokenState, refusalOf } from '../enrollment-rules.ts';
 import { type EnrollmentState, ensureReadPolicy, putEnrolledNode, revokeNode } from '../enrollment-state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { defineTable, type RestoreContext } from '../table.ts';
 import type { NodeExitsState } from './node-exits.ts';
 import { applyRetire } from './problems.ts';
@@ -34,9 +30,6 @@ type TableChange = Change<EnrollmentState & ProblemsState & NodeExitsState & { a
 export interface TokenFields extends Pick<EnrolledNode, 'accessorIds'> {
   readonly datacenter: string;
 }
-
-/** Tokens that no longer work stay until their place is needed, so that a host is told why. */
-const joinTokensMax = 1_000;
 
 export const enrollmentTable = defineTable({
   name: 'enrollment',
@@ -153,7 +146,7 @@ function applyEnroll(
     Evidence: { Role: host.role, JoinToken: id },
   });
   for (const row of state.enrolledNodes.values()) {
-    if (state.enrolledNodes.size <= enrolledNodesMax) break;
+    if (state.enrolledNodes.size <= sharedLimits.enrolled_nodes.max) break;
     if (row.isReplaceable) revokeNode(change, row.node);
   }
   return { refusal: null };
@@ -163,13 +156,13 @@ function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraf
   const { joinTokens, enrolledNodes } = change.state;
   const id = joinTokenId(token.secretHash);
   if (joinTokens.has(id)) return unchanged;
-  if (joinTokens.size >= joinTokensMax) {
+  // Tokens that no longer work stay until their place is needed, so that a host is told why.
+  if (joinTokens.size >= sharedLimits.join_tokens.max) {
     const unusable = [...joinTokens].filter(([, row]) => joinTokenState(row, change.timeMs) !== 'valid');
     // The list of tokens is the only one that has hosts that never started.
     const withHosts = new Set([...enrolledNodes.values()].map((row) => row.joinTokenId));
     const ended = unusable.find(([other]) => !withHosts.has(other)) ?? unusable[0];
-    if (ended === undefined)
-      return reject('BUSY', `too many join tokens (limit ${joinTokensMax}): revoke one first`);
+    if (ended === undefined) return tooMany(sharedLimits.join_tokens);
     joinTokens.delete(ended[0]);
   }
   joinTokens.set(id, { ...token, uses: 0, isRevoked: false });

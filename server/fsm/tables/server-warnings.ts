@@ -2,11 +2,12 @@
 import { z } from 'zod';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
+import { limitNames } from '../shared-limits.ts';
 import { count, defineTable } from '../table.ts';
 
 const serverWarning = z.object({
-  kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', 'store']),
-  /** Id of the server, or name of the receiver. Only one warning of a kind is open for it. */
+  kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', ...limitNames]),
+  /** Id of the server, name of the receiver, or '' for the whole cluster. Only one warning of a kind is open for it. */
   subject: z.string(),
   node: z.string(),
   output: z.string(),

@@ -1,7 +1,9 @@
 /** Silences of notifications. Ended ones stay in the table until their place is needed. */
-import { type Silence, type SilenceDraft, silence, silencesMax } from '../../../proto/schema/rpc/silences.ts';
+
+import { type Silence, type SilenceDraft, silence } from '../../../proto/schema/rpc/silences.ts';
 import type { Change } from '../change.ts';
-import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { defineTable } from '../table.ts';
 
 export interface SilencesState {
@@ -32,10 +34,10 @@ export const silencesTable = defineTable({
 /** Adds a silence, or replaces the one with this id. */
 function applySilencePut(change: Change<SilencesState>, { silence }: { silence: SilenceDraft }): ApplyResult {
   const silences = new Map(change.state.silences);
-  if (!silences.has(silence.id) && silences.size >= silencesMax) {
+  if (!silences.has(silence.id) && silences.size >= sharedLimits.silences.max) {
     const ended = [...silences.values()].find((each) => lastEnd(each) <= change.timeMs);
     if (ended === undefined) {
-      return reject('BUSY', `too many silences (limit ${silencesMax}): remove one first`);
+      return tooMany(sharedLimits.silences);
     }
     silences.delete(ended.id);
   }
@@ -52,6 +54,6 @@ function applySilenceRemove(change: Change<SilencesState>, { id }: { id: string 
 }
 
 /** Without the cron expression: servers with different time zone data would otherwise remove different silences. */
-function lastEnd({ startMs, durationMs, recurring }: Silence): number {
+export function lastEnd({ startMs, durationMs, recurring }: Silence): number {
   return (recurring === null ? startMs : (recurring.endMs ?? Number.POSITIVE_INFINITY)) + durationMs;
 }

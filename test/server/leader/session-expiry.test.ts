@@ -61,7 +61,7 @@ test('the servers warn when the store has four fifths of its limit, until it is 
     await cluster.settle(10_000);
     return [...follower.consensus.fsm.state.serverWarnings.values()].map(({ output }) => output);
   };
-  const warning = [expect.stringContaining('The key/value store has')];
+  const warning = [expect.stringContaining('of keys and values')];
   expect([
     await warningsAt(79_000),
     await warningsAt(81_000),

@@ -1,0 +1,101 @@
+/**
+ * The limits that all users of a cluster share: when one user fills one of them, the requests of all others are refused. Each has a
+ * warning at 80 %, whose `Check` is `_server_` and the key of its entry here.
+ *
+ * To add a limit, add an entry here and refuse with `tooMany`. The compiler then asks for its measurement in
+ * `server/self-monitoring/limit-usage.ts`, and a test for its row in `docs/limits.md`.
+ */
+import { appliedMax } from '../../proto/schema/rpc/applied.ts';
+import { silencesMax } from '../../proto/schema/rpc/silences.ts';
+import { type CommandError, reject } from './outcome.ts';
+
+export interface SharedLimit {
+  /** What is counted, in the plural. */
+  readonly what: string;
+  /** Missing if the limit depends on the configuration or the host of a server. */
+  readonly max?: number;
+  /** Whether the amounts are bytes. Default: they are numbers of things. */
+  readonly isBytes?: true;
+  /** What an operator can do, in lower case and without a period. */
+  readonly advice: string;
+}
+
+const pruneAdvice = 'remove unused definitions with `rollcall apply --prune`';
+
+export const sharedLimits = {
+  store: {
+    what: 'keys and values',
+    isBytes: true,
+    advice: 'delete keys, or raise limits.kv_max_store_size on all servers',
+  },
+  sessions: { what: 'sessions', max: 50_000, advice: 'destroy unused ones, or give them a TTL' },
+  tokens: { what: 'tokens', max: 100_000, advice: 'remove unused ones with `rollcall acl token delete`' },
+  // Logins must leave room for the tokens of operators.
+  login_tokens: {
+    what: 'tokens from logins',
+    max: 50_000,
+    advice: 'delete unused ones, and set MaxTokenTTL in the auth method',
+  },
+  policies: { what: 'policies', max: 10_000, advice: 'remove unused ones with `rollcall acl policy delete`' },
+  roles: { what: 'roles', max: 10_000, advice: 'remove unused ones with DELETE /v1/acl/role/ID' },
+  auth_methods: {
+    what: 'auth methods',
+    max: 100,
+    advice: 'remove unused ones with DELETE /v1/acl/auth-method/NAME',
+  },
+  // Each login evaluates all rules of its auth method.
+  binding_rules: {
+    what: 'binding rules',
+    max: 1_000,
+    advice: 'remove unused ones with DELETE /v1/acl/binding-rule/ID',
+  },
+  join_tokens: {
+    what: 'valid join tokens',
+    max: 1_000,
+    advice: 'revoke unused ones with `rollcall join-token revoke`',
+  },
+  // Each enrolled node has three of the tokens.
+  enrolled_nodes: {
+    what: 'enrolled nodes',
+    max: 25_000,
+    advice: 'remove hosts that are gone with `rollcall force-leave`',
+  },
+  silences: {
+    what: 'silences',
+    max: silencesMax,
+    advice: 'remove unused ones with `rollcall silence remove`',
+  },
+  cursors: {
+    what: 'cursors',
+    max: 10_000,
+    advice: 'remove unused ones with DELETE /v1/events/cursors/NAME',
+  },
+  fleet_checks: { what: 'fleet checks', max: appliedMax.fleet_checks, advice: pruneAdvice },
+  targets: { what: 'checks of targets', max: appliedMax.targets, advice: pruneAdvice },
+  cron_jobs: { what: 'cron jobs', max: appliedMax.cron_jobs, advice: pruneAdvice },
+  // As JSON. They are in the memory and in the snapshots of every server.
+  definitions: { what: 'applied definitions', max: 6 * 1024 * 1024, isBytes: true, advice: pruneAdvice },
+  connections: {
+    what: 'RPC connections',
+    advice:
+      'stop a host that opens many, add servers, or raise the limit of open files if it is below 41,000',
+  },
+  streams: {
+    what: 'streams of one RPC connection',
+    advice: 'move subscribers and blocking queries to other agents, or let them share a token',
+  },
+} as const satisfies Record<string, SharedLimit>;
+
+export type LimitName = keyof typeof sharedLimits;
+export const limitNames = Object.keys(sharedLimits) as LimitName[];
+
+export function isLimitName(name: string): name is LimitName {
+  return Object.hasOwn(sharedLimits, name);
+}
+
+/** The result of a command that a full table refuses, for example `tooMany(sharedLimits.sessions)`. */
+export function tooMany({ what, max, advice }: Extract<(typeof sharedLimits)[LimitName], { max: number }>): {
+  error: CommandError;
+} {
+  return reject('BUSY', `too many ${what} (limit ${max}): ${advice}`);
+}

@@ -1,0 +1,223 @@
+/**
+ * Measures how much of each shared limit is used, and by whom. The amounts are read every few seconds, so they are cheap. The users are
+ * only counted when a warning begins.
+ *
+ * Rows do not record the token that wrote them, so a user is what the rows have in common, such as a node or the start of their names.
+ * Every token that may read the node of a server sees the warning, so a user is never a secret, the id of a session or a whole key.
+ */
+
+import type { KeyRow } from '../../proto/rpc.ts';
+import type { AclToken } from '../../proto/schema/acl.ts';
+import { isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
+import { appliedKinds } from '../../proto/schema/constants.ts';
+import type { AppliedKind } from '../../proto/schema/definitions/applied.ts';
+import type { ServerLimitName } from '../../proto/schema/rpc/self-monitoring.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import type { AppliedRow } from '../fsm/applied-state.ts';
+import { joinTokenState } from '../fsm/enrollment-rules.ts';
+import type { LimitName } from '../fsm/shared-limits.ts';
+import type { State } from '../fsm/state.ts';
+import { lastEnd } from '../fsm/tables/silences.ts';
+import { sizeOf } from '../kv/key-store.ts';
+
+/** The limits of the replicated state. Each server measures the other ones itself. */
+export type StateLimitName = Exclude<LimitName, ServerLimitName>;
+
+export interface Usage {
+  /** Never less than `used()`, and takes constant time. */
+  readonly atMost: number;
+  /** Leaves out the rows that the servers delete when they need their place, such as expired tokens. */
+  used(): Work<number>;
+  /** For each way to group the rows, the largest group. */
+  largestUsers(): Work<Array<{ readonly user: string; readonly amount: number }>>;
+}
+
+interface Table<Row> {
+  rows(): Iterable<Row>;
+  /** The sum of `amountOf` of all rows. */
+  readonly total: number;
+  /** Each returns the name of a group, such as `the node "web-1"`. */
+  readonly groupings: ReadonlyArray<(row: Row) => string>;
+  /** Default: 1. */
+  readonly amountOf?: (row: Row) => number;
+  /** Default: all rows count. */
+  readonly counts?: (row: Row) => boolean;
+}
+
+const nameLengthMax = 60;
+const keysPerStep = 1_000;
+
+/** `wallMs` is the time of the leader in Unix milliseconds. */
+export function usagesOf(state: Readonly<State>, wallMs: number): Record<StateLimitName, Usage> {
+  const { acl, applied, keys } = state;
+  const isValid = ({ expiresMs }: AclToken) => expiresMs === null || expiresMs > wallMs;
+  const checksOfTarget = ({ name }: AppliedRow) =>
+    state.catalog.checksOf(name).filter(({ id }) => !isReservedCheckId(id)).length;
+  const definitions = () => appliedKinds.flatMap((kind) => [...applied[kind].values()]);
+  const totals = appliedTotals(state, definitions, checksOfTarget);
+  const ofKind = (kind: AppliedKind) => ({ ...rowsOf(applied[kind]), groupings: [byName] });
+  return {
+    store: usageOf({
+      rows: () => keyRows(state),
+      total: keys.bytes,
+      amountOf: sizeOf,
+      groupings: [({ key }) => `the keys ${quoted(keyPrefix(key))}`],
+    }),
+    sessions: usageOf({
+      ...rowsOf(state.sessions),
+      groupings: [byName, ({ node }) => `the node ${quoted(node)}`],
+    }),
+    tokens: usageOf({ ...rowsOf(acl.tokens), counts: isValid, groupings: [originOfToken] }),
+    login_tokens: usageOf({
+      ...rowsOf(acl.tokens),
+      total: acl.logins.all,
+      counts: (token) => token.login !== undefined && isValid(token),
+      groupings: [originOfToken],
+    }),
+    policies: usageOf({ ...rowsOf(acl.policies), groupings: [byName] }),
+    roles: usageOf({ ...rowsOf(acl.roles), groupings: [byName] }),
+    auth_methods: usageOf({ ...rowsOf(acl.authMethods), groupings: [byName] }),
+    binding_rules: usageOf({
+      ...rowsOf(acl.bindingRules),
+      groupings: [({ authMethod }) => `the auth method ${quoted(authMethod)}`],
+    }),
+    join_tokens: usageOf({
+      ...rowsOf(state.joinTokens),
+      counts: (token) => joinTokenState(token, wallMs) === 'valid',
+      groupings: [byDescription],
+    }),
+    enrolled_nodes: usageOf({
+      ...rowsOf(state.enrolledNodes),
+      counts: ({ isReplaceable }) => !isReplaceable,
+      groupings: [({ joinTokenId }) => `the join token with the id ${quoted(joinTokenId)}`],
+    }),
+    silences: usageOf({
+      ...rowsOf(state.silences),
+      counts: (silence) => lastEnd(silence) > wallMs,
+      groupings: [({ by }) => `the author ${quoted(by)}`],
+    }),
+    cursors: usageOf({
+      rows: () => state.cursors.keys(),
+      total: state.cursors.size,
+      groupings: [(name) => byName({ name })],
+    }),
+    fleet_checks: usageOf(ofKind('fleet_checks')),
+    targets: usageOf({ ...ofKind('targets'), total: totals.targetChecks, amountOf: checksOfTarget }),
+    cron_jobs: usageOf(ofKind('cron_jobs')),
+    definitions: usageOf({
+      rows: definitions,
+      total: totals.length,
+      amountOf: ({ source }) => source.length,
+      groupings: [(row) => `${byName(row)} in ${row.kind}`],
+    }),
+  };
+}
+
+function rowsOf<Row>(table: ReadonlyMap<string, Row>): Pick<Table<Row>, 'rows' | 'total'> {
+  return { rows: () => table.values(), total: table.size };
+}
+
+function usageOf<Row>({ rows, total, groupings, amountOf = () => 1, counts }: Table<Row>): Usage {
+  const forEachCounted = (visit: (row: Row) => void) =>
+    forEachSliced(rows(), (row) => (counts?.(row) ?? true) && visit(row));
+  return {
+    atMost: total,
+    *used() {
+      if (counts === undefined) return total;
+      let sum = 0;
+      yield* forEachCounted((row) => {
+        sum += amountOf(row);
+      });
+      return sum;
+    },
+    *largestUsers() {
+      const users = [];
+      for (const groupOf of groupings) {
+        const amounts = new Map<string, number>();
+        let largest = { user: '', amount: 0 };
+        yield* forEachCounted((row) => {
+          const user = groupOf(row);
+          const amount = (amounts.get(user) ?? 0) + amountOf(row);
+          amounts.set(user, amount);
+          if (amount > largest.amount) largest = { user, amount };
+        });
+        users.push(largest);
+      }
+      return users;
+    },
+  };
+}
+
+/** The sums over all applied definitions change only with an `apply`, so they are computed once for each. */
+const knownTotals = new WeakMap<State['applied'], { index: number; targetChecks: number; length: number }>();
+
+function appliedTotals(
+  { applied, appliedIndex }: Readonly<State>,
+  definitions: () => AppliedRow[],
+  checksOfTarget: (row: AppliedRow) => number,
+) {
+  const known = knownTotals.get(applied);
+  if (known?.index === appliedIndex) return known;
+  const totals = { index: appliedIndex, targetChecks: 0, length: 0 };
+  for (const row of definitions()) {
+    totals.length += row.source.length;
+    if (row.kind === 'targets') totals.targetChecks += checksOfTarget(row);
+  }
+  knownTotals.set(applied, totals);
+  return totals;
+}
+
+/** Reads the store in parts, because an iterator of its tree must not be used after a write. */
+function* keyRows({ keys }: Readonly<State>): Iterable<KeyRow> {
+  for (let from = ''; ; ) {
+    const last = keys.rows.maxKey();
+    if (last === undefined || last < from) return;
+    const pairs = keys.rows.getRange(from, last, true, keysPerStep);
+    for (const [, row] of pairs) yield row;
+    from = `${pairs.at(-1)![0]}\0`;
+  }
+}
+
+function originOfToken(token: AclToken): string {
+  if (token.enrolled !== undefined) return 'the enrolled hosts';
+  if (token.login === undefined) return byDescription(token);
+  const service = token.serviceIdentities[0]?.name;
+  const ofService = service === undefined ? '' : ` for the service ${quoted(service)}`;
+  return `the auth method ${quoted(token.login.authMethod)}${ofService}`;
+}
+
+function byName({ name }: { readonly name: string }): string {
+  return name === '' ? 'those without a name' : `the name ${quoted(namePattern(name))}`;
+}
+
+function byDescription({ description }: { readonly description: string }): string {
+  return description === ''
+    ? 'those without a description'
+    : `the description ${quoted(namePattern(description))}`;
+}
+
+/**
+ * Programs number their rows or give them random ids, which may be secrets. So a name ends before its first word with a digit:
+ * `celery-task-meta-4f1c…` becomes `celery-task-meta-*`.
+ */
+function namePattern(name: string): string {
+  const start = name.slice(0, nameLengthMax);
+  const at = start.search(/[A-Za-z]*\d/);
+  if (at !== -1) return `${start.slice(0, at)}*`;
+  return start === name ? name : `${start}*`;
+}
+
+/** The first folder of a key, such as `vault/*`. Of a key without a folder, the start of its name without the last word. */
+function keyPrefix(key: string): string {
+  const start = key.slice(0, nameLengthMax);
+  const folderEnd = start.indexOf('/', 1) + 1;
+  // A folder such as `k8s/` is a name, and one with more digits is probably an id.
+  if (folderEnd > 0 && !/\d.*\d.*\d/.test(start.slice(0, folderEnd))) return `${start.slice(0, folderEnd)}*`;
+  return namePattern(start).replace(/[A-Za-z]*\*?$/, '*');
+}
+
+/** Names come from clients, so they are shortened and their control characters are escaped. */
+export function quoted(name: string): string {
+  return JSON.stringify(name.slice(0, 2 * nameLengthMax));
+}
