@@ -48,7 +48,7 @@ export function dialTcp(to: Endpoint, signal?: AbortSignal): Promise<net.Socket>
 }
 
 /** The HTTP API, checks and files also need file descriptors. */
-const connectionsMax = Math.floor(openFilesMax() * 0.4);
+export const connectionsMax = Math.floor(openFilesMax() * 0.4);
 /** For callers that have not finished the handshake. After a restart of a server, all its agents reconnect at once. */
 const limits = { connectionsMax: Math.min(1_024, connectionsMax / 2), bytesMax: 16 * 1024 * 1024 };
 

@@ -4,6 +4,7 @@ import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
+import { connectionsMax as socketsMax } from '../../../proto/rpc/tcp.ts';
 import { requireFreeSpace } from '../../../proto/store/free-space.ts';
 import { checkCertificate } from '../../../server/enrollment/authority.ts';
 import { EnrollmentSessions } from '../../../server/enrollment/sessions.ts';
@@ -110,6 +111,7 @@ export async function startServer(
           network: context.network,
           bind,
           advertisedHost: config.advertise.host,
+          socketsMax,
           enrollment,
           checkCertificate: (node, certificate) => checkCertificate(state(), node, certificate),
           agentHandlers: context.handlers,
