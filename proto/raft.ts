@@ -46,7 +46,18 @@ export interface SnapshotMeta {
   readonly membershipIndex: number;
 }
 
+/** A committed entry that an operator has told the servers not to apply; see `server/consensus/skipped-entries.ts`. */
+export interface SkippedEntry {
+  readonly index: number;
+  /** Offset of the last event before the entry. */
+  readonly offset: number;
+  /** Identifies the commands that may repeat it; see `repetitionKey`. */
+  readonly key: string;
+}
+
 interface Addressed {
+  /** The entries that the sender skips; missing if there are none. The Raft core does not use it. */
+  readonly skipped?: readonly SkippedEntry[];
   readonly from: ServerId;
   readonly to: ServerId;
   readonly term: number;

@@ -5,10 +5,11 @@
  *                                          └─────────────────── yes ────────────────────┘
  */
 import { setMaxListeners } from 'node:events';
+import { dirname } from 'node:path';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
 import type { Clock, Disk, Endpoint, Random } from '../proto/host.ts';
 import type { Logger } from '../proto/logger.ts';
-import type { Entry, ServerId } from '../proto/raft.ts';
+import type { Entry, RaftMessage, ServerId } from '../proto/raft.ts';
 import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
 import { isReachable } from '../proto/schema/member-report.ts';
 import type { PortTester } from '../proto/schema/rpc/liveness.ts';
@@ -24,9 +25,11 @@ import { Bootstrap } from './bootstrap.ts';
 import { Consensus, type ConsensusFolders, type ConsensusLimits } from './consensus/consensus.ts';
 import { ForwardToLeader } from './consensus/forward-to-leader.ts';
 import { isRecovering } from './consensus/recover-quorum.ts';
+import { repairAdvice, SkippedEntries } from './consensus/skipped-entries.ts';
 import { transferLeadership } from './consensus/transfer-leadership.ts';
 import type { Authority } from './enrollment/authority.ts';
 import { backfillEvents } from './events/backfill.ts';
+import { EntryFailure, outlineOf } from './fsm/entry-failure.ts';
 import type { Applied, Fsm } from './fsm/fsm.ts';
 import { type GossipView, memberWithId } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
@@ -108,6 +111,7 @@ export class Server {
   readonly #bootstrap: Bootstrap;
   readonly #handlers: RpcHandlers;
   readonly #leaderPeriods: LeaderPeriods;
+  readonly #skipped: SkippedEntries;
   readonly #stopping = new AbortController();
   readonly #onCluster = new Set<(consensus: Consensus) => void>();
   #address: Endpoint | null = null;
@@ -115,6 +119,8 @@ export class Server {
   #leaderTasks: LeaderTasks | null = null;
   #stopEventTasks = async (): Promise<void> => {};
   #monitor: ServerMonitor | null = null;
+  /** An entry has thrown, so the state may be half changed. No request may read it. */
+  #hasFailedEntry = false;
   #leftMs = Number.NEGATIVE_INFINITY;
   #stopGossip: () => void = () => {};
 
@@ -124,7 +130,8 @@ export class Server {
     // Each open stream adds a listener, and Node.js warns about more than ten.
     setMaxListeners(0, this.#stopping.signal);
     const rpc = (id: ServerId): Rpc => this.#transport.peerConnections.rpc(id);
-    const consensus = () => this.#consensus;
+    const consensus = () => (this.#hasFailedEntry ? null : this.#consensus);
+    this.#skipped = new SkippedEntries(ports.folder);
     const leader = new ForwardToLeader({ id: this.id, clock, consensus, rpc }, config.holdMs);
     this.#leaderPeriods = new LeaderPeriods(clock);
     this.#handlers = makeHandlers({
@@ -140,6 +147,7 @@ export class Server {
       leader,
       keyWrites: new KeyWrites(clock, serverWaitMs),
       consensus,
+      receive: (messages) => this.#receive(messages),
       leaderTasks: () => this.#leaderTasks,
       monitor: () => this.#monitor,
       notify: ports.notify ?? noNotifications,
@@ -342,12 +350,15 @@ export class Server {
         clock,
         random,
         logger,
-        send: (to, messages) => peerConnections.send(to, messages),
+        skipped: this.#skipped,
+        send: (to, messages) => peerConnections.send(to, this.#skipped.attachTo(messages)),
         isDisconnected: (id) => !peerConnections.isConnected(id),
         rpc,
         defer,
         onHalt: (error) => this.#halt(error),
         onApplied: (entry, applied, fsm) => {
+          if (entry.index >= (this.#skipped.failed?.index ?? Number.POSITIVE_INFINITY))
+            this.#skipped.forgetFailure().catch((error: unknown) => this.#halt(error));
           // Deferred, because the tasks may propose commands.
           if (applied.result?.kind === 'restore.finish') defer(() => this.#leaderTasks?.onRestored());
           this.#ports.onApplied?.(entry, applied, fsm);
@@ -405,7 +416,15 @@ export class Server {
     const { notify = noNotifications } = this.#ports;
     const isWaiting = () => this.#consensus !== consensus;
     this.#monitor?.alarm.stop();
-    this.#monitor = new ServerMonitor({ ...this.#ports, id: this.id, notify, consensus, rpc, isWaiting });
+    this.#monitor = new ServerMonitor({
+      ...this.#ports,
+      id: this.id,
+      skipped: this.#skipped,
+      notify,
+      consensus,
+      rpc,
+      isWaiting,
+    });
     this.#monitor.alarm.start();
     return this.#monitor;
   }
@@ -455,6 +474,16 @@ export class Server {
     return others.sort((a, b) => Number(b === leader) - Number(a === leader));
   }
 
+  #receive(messages: readonly RaftMessage[]): void {
+    if (this.#consensus === null) return;
+    const { fsm, events, raftNode } = this.#consensus;
+    const position = { index: fsm.state.index, offset: events.last };
+    const onFault = (error: unknown) => this.#halt(error);
+    raftNode.receive(
+      messages.filter((each) => this.#skipped.admit(each, position, this.#ports.logger, onFault)),
+    );
+  }
+
   #onSoftState(softState: SoftState): void {
     const { logger } = this.#ports;
     this.#followAddresses();
@@ -496,6 +525,25 @@ export class Server {
   #halt(error: unknown): void {
     this.#leaderTasks?.stop();
     this.#ports.logger.error(`stopping server ${formatAddress(this.address)}: ${messageOf(error)}`);
-    this.#ports.onHalt(error instanceof Error ? error : new Error(messageOf(error)));
+    if (error instanceof EntryFailure) void this.#report(error).finally(() => this.#ports.onHalt(error));
+    else this.#ports.onHalt(error instanceof Error ? error : new Error(messageOf(error)));
+  }
+
+  /** Tells the operator before the process ends, because the other servers probably stop at the same entry. */
+  async #report(failure: EntryFailure): Promise<void> {
+    const { logger, folder } = this.#ports;
+    const { entry, body, cause } = failure;
+    this.#hasFailedEntry = true;
+    const noted = this.#skipped.noteFailure(failure, this.#consensus?.events.last ?? 0);
+    const advice = repairAdvice(this.#skipped.failed!, dirname(folder.part('raft')));
+    logger.error(`${failure.message}. ${advice}`, {
+      index: entry.index,
+      command: outlineOf(body),
+      stack: cause instanceof Error ? cause.stack : messageOf(cause),
+    });
+    await Promise.all([
+      noted.catch((error: unknown) => logger.error(`cannot note the failed entry: ${messageOf(error)}`)),
+      this.#monitor?.alarm.reportFailedEntry(`${failure.message}. ${advice}`),
+    ]);
   }
 }

@@ -32,6 +32,7 @@ export const eventKinds = [
   'session.ended',
   'journal.lost',
   'leader.elected',
+  'raft.entry_skipped',
   'server.added',
   'server.removed',
   'server.warning',

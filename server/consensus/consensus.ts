@@ -20,7 +20,9 @@ import { RaftLogStore } from '../storage/raft-log-store.ts';
 import { SnapshotStore } from '../storage/snapshot-store.ts';
 import { LastLeader } from './last-leader.ts';
 import { RaftNode, type RaftNodeLimits } from './raft-node.ts';
+import type { SkippedEntries } from './skipped-entries.ts';
 import { loadState, type SnapshotLimits, Snapshotter } from './snapshotter.ts';
+import { refusalAfterTrial } from './trial-run.ts';
 
 export interface ConsensusFolders {
   readonly raft: string;
@@ -44,6 +46,7 @@ export interface ConsensusPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly skipped: SkippedEntries;
   send(to: ServerId, messages: readonly RaftMessage[]): void;
   /** See `RaftNodePorts`. */
   isDisconnected?(server: ServerId): boolean;
@@ -106,7 +109,7 @@ export class Consensus {
       { snapshot: newest?.header.meta ?? null, clock, segmentBytes, trailingEntries },
     );
     const origin = firstMembership(identity);
-    const fsm = new Fsm({ logId: identity.logId, membership: origin });
+    const fsm = new Fsm({ logId: identity.logId, membership: origin }, (index) => ports.skipped.has(index));
     if (newest !== null) fsm.replace(await loadState(snapshots, newest));
     const events = await EventLog.open(disk, folders.events, fsm.state.events, { clock, segmentBytes });
     report(logger, storage, snapshots, events);
@@ -143,6 +146,7 @@ export class Consensus {
       {
         ...ports,
         raft,
+        refusalOf: (command) => refusalAfterTrial(fsm, ports.skipped.list, command),
         storage,
         fsm,
         events,

@@ -10,7 +10,7 @@ import type { Entry, RaftMessage, ServerId } from '../../proto/raft.ts';
 import type { IdempotencyKey } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { EventLog } from '../events/event-log.ts';
-import type { CommandBody, CommandResultOf } from '../fsm/command.ts';
+import type { Command, CommandBody, CommandResultOf } from '../fsm/command.ts';
 import { levelOf } from '../fsm/command.ts';
 import { ElapsedTime } from '../fsm/elapsed-time.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
@@ -42,7 +42,9 @@ export interface RaftNodePorts {
   isDisconnected?(server: ServerId): boolean;
   /** Runs the function at the end of this turn of the event loop. */
   defer(run: () => void): void;
-  /** Called once when this server cannot continue: its disk failed, or a command needs a newer version. */
+  /** Why this command must not be appended; null if it may be. Default: every command may be. */
+  refusalOf?(command: Command): ExpectedError | null;
+  /** Called once when this server cannot continue: its disk failed, a command needs a newer version, or an entry threw. */
   onHalt(error: Error): void;
   /** For metrics and tests. */
   onApplied?(entry: Entry, applied: Applied): void;
@@ -205,16 +207,16 @@ export class RaftNode {
     if (levelOf(body.kind) > level) return Promise.reject(tooNew(body.kind, level));
     const timeMs = this.#ports.clock.wallMs();
     const recurringSilences = this.#recurringSilences.at(silences, timeMs);
-    const command = {
+    const command: Command = {
       body,
       idempotencyKey,
       timeMs,
       elapsedMs: this.#elapsed.ms,
+      ...(recurringSilences.length > 0 && { recurringSilences }),
     };
-    const outcome = this.#proposals.add(
-      recurringSilences.length === 0 ? command : { ...command, recurringSilences },
-      bytesMax,
-    );
+    const refusal = this.#ports.refusalOf?.(command) ?? null;
+    if (refusal !== null) return Promise.reject(refusal);
+    const outcome = this.#proposals.add(command, bytesMax);
     const isLargeBatch = this.#proposals.queued >= this.#limits.earlyBatch;
     if (isLargeBatch && this.#writes.count < pendingWritesMax) this.#input(() => this.#appendAll());
     else this.#appendSoon();

@@ -21,11 +21,13 @@ import type { ClusterIdentity } from '../../proto/rpc.ts';
 import { EventLog } from '../events/event-log.ts';
 import { encodeCommand } from '../fsm/command.ts';
 import { Fsm } from '../fsm/fsm.ts';
+import { repairGapOffsets } from '../fsm/offset-gaps.ts';
 import type { ServerFolder } from '../host.ts';
 import { encodeMembership } from '../raft/membership.ts';
 import { RaftLogStore } from '../storage/raft-log-store.ts';
 import { SnapshotStore } from '../storage/snapshot-store.ts';
 import { firstMembership } from './consensus.ts';
+import { SkippedEntries } from './skipped-entries.ts';
 import { loadState } from './snapshotter.ts';
 
 /** What `inspectDisk` finds on the disk of a stopped server. */
@@ -46,8 +48,6 @@ export interface DiskReport {
 
 const skipReason =
   'the servers were recovered without a quorum and the latest changes may be lost: read the catalog again';
-/** Offsets that are left out. A cluster with 10,000 events per second would need three years for them. */
-const skippedOffsets = 1_000_000_000_000;
 
 /** The members of the recovered cluster. */
 export interface RemainingServers {
@@ -67,7 +67,7 @@ export async function inspectDisk(folder: ServerFolder, disk: Disk): Promise<Dis
   const { identity, storage, snapshots } = await open(folder, disk);
   try {
     const { nodeId } = folder.meta;
-    const { fsm } = await replay(identity, storage, snapshots);
+    const { fsm } = await replay(folder, identity, storage, snapshots);
     const { hardState } = storage;
     const { state } = fsm;
     const lastIndex = storage.lastIndex();
@@ -124,6 +124,7 @@ async function prepare(
   try {
     const seenOffset = await lastOffsetOf(folder, disk, identity, snapshots);
     const { fsm, entries, committed, offset, timeMs } = await replay(
+      folder,
       identity,
       storage,
       snapshots,
@@ -141,7 +142,7 @@ async function prepare(
       timeMs,
       elapsedMs: fsm.state.elapsedMs,
       idempotencyKey: null,
-      body: { kind: 'events.skip', v: 1, to: offset + skippedOffsets, reason: skipReason },
+      body: { kind: 'events.skip', v: 1, to: offset + repairGapOffsets, reason: skipReason },
     });
     const certain = entries.filter(({ index }) => index <= committed);
     const uncertain = entries.filter(({ index }) => index > committed);
@@ -219,12 +220,18 @@ interface Replayed {
 
 /** `seenOffset` is the last event on this disk. All stored events are from committed entries. */
 async function replay(
+  folder: ServerFolder,
   identity: ClusterIdentity,
   storage: RaftLogStore,
   snapshots: SnapshotStore,
   seenOffset = 0,
 ): Promise<Replayed> {
-  const fsm = new Fsm({ logId: identity.logId, membership: firstMembership(identity) });
+  const skipped = new SkippedEntries(folder);
+  const fsm = new Fsm({ logId: identity.logId, membership: firstMembership(identity) }, (index) =>
+    skipped.has(index),
+  );
+  // Only committed entries are skipped, and a recovery must not change their index.
+  const commit = Math.max(storage.hardState.commit, ...skipped.list.map(({ index }) => index));
   if (snapshots.newest !== null) fsm.replace(await loadState(snapshots, snapshots.newest));
   const entries = storage.slice(fsm.state.index + 1, storage.lastIndex() + 1, Number.MAX_SAFE_INTEGER);
   assert(entries !== undefined, 'an undamaged log has all entries after its snapshot');
@@ -232,7 +239,7 @@ async function replay(
   const here = () => ({ committed: state.index, offset: state.events.last, timeMs: state.events.timeMs });
   let certain = here();
   for (const entry of entries) {
-    const isCertain = entry.index <= storage.hardState.commit || state.events.last < seenOffset;
+    const isCertain = entry.index <= commit || state.events.last < seenOffset;
     fsm.apply(entry);
     if (isCertain) certain = here();
   }

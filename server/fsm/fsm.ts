@@ -4,17 +4,19 @@
  */
 import { assert } from '../../proto/assert.ts';
 import { decode } from '../../proto/codec.ts';
+import { isExpected } from '../../proto/errors.ts';
 import type { Entry, Membership } from '../../proto/raft.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { Change } from './change.ts';
 import { applyBody, decodeCommand } from './command.ts';
 import { applyMembership } from './commands/servers.ts';
 import { hourMs } from './core-state.ts';
-import type { Gap } from './offset-gaps.ts';
+import { EntryFailure } from './entry-failure.ts';
+import { type Gap, repairGapOffsets } from './offset-gaps.ts';
 import { type CommandResult, reject } from './outcome.ts';
 import { markOf } from './planned-suppression.ts';
 import { restoreSnapshot } from './restore-snapshot.ts';
-import { stateOf } from './snapshot.ts';
+import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
 import type { State } from './state.ts';
 import { emptyState, tables } from './state.ts';
 import { forgetIdleRestore } from './tables/restore.ts';
@@ -41,8 +43,13 @@ const nothing: Applied = { result: null, events: [], trimmedTo: null, gap: null 
 
 export class Fsm {
   #state: State;
+  readonly #origin: InitialState;
+  readonly #isSkipped: (index: number) => boolean;
 
-  constructor(origin: InitialState) {
+  /** `isSkipped` says whether an operator has skipped an entry. All servers must give the same answer. */
+  constructor(origin: InitialState, isSkipped: (index: number) => boolean = () => false) {
+    this.#origin = origin;
+    this.#isSkipped = isSkipped;
     this.#state = emptyState(origin.logId);
     const { voters, addresses } = origin.membership;
     for (const id of [...voters].sort()) {
@@ -60,16 +67,47 @@ export class Fsm {
     this.#state = state;
   }
 
-  /** Throws PROTOCOL and changes nothing when this server does not support the command. */
+  /** A state machine with the same state, which shares no rows with this one. Takes as long as saving and loading a snapshot. */
+  copy(): Fsm {
+    const builder = new StateBuilder();
+    for (const piece of encodeState(captureState(this.#state))) builder.addPiece(piece);
+    const copy = new Fsm(this.#origin);
+    copy.replace(builder.finish());
+    return copy;
+  }
+
+  /**
+   * Throws PROTOCOL when this server does not support the command. Any other error is a bug, and is thrown as an `EntryFailure`.
+   * The entry may then be half applied, so the state must not be used any more.
+   */
   apply(entry: Entry): Applied {
     const state = this.#state;
     assert(entry.index === state.index + 1, () => `entry ${entry.index} after ${state.index}`);
     // Rows that were loaded from a snapshot are no changes: other servers have not loaded them.
     state.catalog.takeChanges();
-    const applied = this.#applyKind(entry);
+    const offset = state.events.last;
+    let applied: Applied;
+    try {
+      applied = this.#isSkipped(entry.index) ? this.#skip(entry) : this.#applyKind(entry);
+    } catch (error) {
+      throw isExpected(error, 'PROTOCOL') ? error : new EntryFailure(entry, offset, error);
+    }
     state.index = entry.index;
     state.term = entry.term;
     return applied;
+  }
+
+  /**
+   * Records the skip. It does not decode the entry or inform the tables, because the bug may be there. The gap is for subscribers of a
+   * server on which the entry did not throw: they have seen other events at the next offsets.
+   */
+  #skip({ index }: Entry): Applied {
+    const { events } = this.#state;
+    const change = new Change(this.#state, index, events.timeMs);
+    const text = `an operator skipped Raft log entry ${index}, which stopped the servers`;
+    change.skip(events.last + repairGapOffsets, `${text}: read the catalog again`);
+    change.emit({ Kind: 'raft.entry_skipped', Cause: 'operator', Output: text, Evidence: { Index: index } });
+    return { ...nothing, events: change.events, gap: change.gap };
   }
 
   #applyKind(entry: Entry): Applied {

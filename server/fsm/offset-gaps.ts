@@ -45,3 +45,9 @@ export function addOffsets(gaps: readonly Gap[], first: number, count: number): 
   }
   return offset + left;
 }
+
+/**
+ * Size of the gap after a repair of the servers, which keeps the offsets that a lost server may have used from being used again.
+ * A cluster with 10,000 events per second would need three years for them.
+ */
+export const repairGapOffsets = 1_000_000_000_000;

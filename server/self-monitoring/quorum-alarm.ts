@@ -13,6 +13,7 @@ import { isReachable } from '../../proto/schema/member-report.ts';
 import type { ProgressAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
 import { every } from '../../proto/tasks.ts';
 import type { Consensus } from '../consensus/consensus.ts';
+import type { SkippedEntries } from '../consensus/skipped-entries.ts';
 import type { GossipView } from '../gossip-view.ts';
 import type { NotifyPorts } from '../notify/notify-task.ts';
 import type { Notice } from '../notify/records.ts';
@@ -26,6 +27,7 @@ export interface QuorumAlarmOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly consensus: Consensus;
+  readonly skipped: SkippedEntries;
   readonly gossip: Pick<GossipView, 'members'>;
   rpc(server: ServerId): Rpc;
   /** After its start, a server runs no Raft and calls no other server until enough of them have confirmed its node id. */
@@ -44,6 +46,8 @@ const turnMs = 10_000;
 const retryMs = 15_000;
 /** The process has five seconds to stop. */
 const exitMsMax = 2_500;
+/** How long a server that cannot apply an entry waits for the receivers before it exits. Its next process tries again. */
+const failedEntryMsMax = 30_000;
 
 export class QuorumAlarm {
   readonly #options: QuorumAlarmOptions;
@@ -66,6 +70,7 @@ export class QuorumAlarm {
   #loss: Loss | null = null;
   #lastPeriod = '';
   #isExiting = false;
+  #restored: Promise<void> = Promise.resolve();
 
   constructor(options: QuorumAlarmOptions, saved: SentAlarms) {
     // The request to each receiver listens to it.
@@ -78,7 +83,7 @@ export class QuorumAlarm {
   start(): void {
     const { clock } = this.#options;
     this.#checkedMs = clock.nowMs();
-    void this.#restore();
+    this.#restored = this.#restore();
     void every({ clock, signal: this.#stopped.signal, intervalMs: checkMs }, () => this.#check());
   }
 
@@ -102,7 +107,7 @@ export class QuorumAlarm {
    */
   async beforeExit(): Promise<void> {
     const { clock, notify } = this.#options;
-    if (this.#progress === null || this.#otherServers().length > 0) return;
+    if (this.#isExiting || this.#progress === null || this.#otherServers().length > 0) return;
     // Otherwise the progress of a moment ago would end the alarm while this process stops.
     this.#isExiting = true;
     this.#loss ??= this.#describe(
@@ -111,6 +116,31 @@ export class QuorumAlarm {
     const names = notify.config()?.onQuorumLoss.filter((name) => !this.#isNotified(name)) ?? [];
     const sent = Promise.all(names.map((name) => this.#send(name, 'quorum_lost')));
     await Promise.race([sent, sleep(clock, exitMsMax, this.#stopped.signal)]);
+  }
+
+  /**
+   * This server is about to exit at an entry that it cannot apply. Each receiver gets the alarm once, however often the server
+   * restarts, and also if it knows of a lost quorum already, because this text has the repair. Never rejects.
+   */
+  async reportFailedEntry(text: string): Promise<void> {
+    const { clock, logger, notify, skipped } = this.#options;
+    this.#isExiting = true;
+    await this.#restored;
+    if (skipped.failed === null) return;
+    const { index, notified } = skipped.failed;
+    // All servers use the same incident, and an open one goes on, so that one `quorum_back` ends it.
+    const incident = this.#loss?.incident ?? `quorum-0-0-0-${index}`;
+    const context = `Server ${this.#name()} has stopped: it ${text}`;
+    this.#loss = { incident, alerts: [], total: 0, createdMs: clock.wallMs(), context };
+    const names = notify.config()?.onQuorumLoss.filter((name) => !notified.includes(name)) ?? [];
+    const sent = names.map(async (name) => {
+      const failure = await this.#attempt(name, 'quorum_lost', `/entry-${index}`).catch(messageOf);
+      if (failure !== null) return logger.warn(`${name} was not notified of the failed entry: ${failure}`);
+      this.#notified.add(name);
+      await this.#saved.add({ incident, receiver: name });
+      await skipped.noteNotified(name).catch(() => {});
+    });
+    await Promise.race([Promise.all(sent), sleep(clock, failedEntryMsMax, this.#stopped.signal)]);
   }
 
   async #restore(): Promise<void> {
@@ -139,6 +169,8 @@ export class QuorumAlarm {
     if (this.#stalledMs < askAfterMs) {
       // A server that has just started does not know yet whether the quorum is back.
       if ((this.#progress === null && !this.#hasHeardOfProgress) || this.#isExiting) return;
+      // The cluster may work, but this server is going to stop at the same entry again.
+      if (this.#options.skipped.failed !== null) return;
       this.#notifiedByOthers.clear();
       for (const name of this.#partlyNotified) this.#notified.add(name);
       this.#partlyNotified.clear();
@@ -256,8 +288,8 @@ export class QuorumAlarm {
     }
   }
 
-  /** Resolves with the reason for another attempt, or with null. */
-  async #attempt(name: string, kind: Kind): Promise<string | null> {
+  /** Resolves with the reason for another attempt, or with null. `keySuffix` tells a further alarm of an incident from the first. */
+  async #attempt(name: string, kind: Kind, keySuffix = ''): Promise<string | null> {
     const { notify, consensus } = this.#options;
     const config = notify.config();
     const found = config?.receivers.find((receiver) => receiver.name === name);
@@ -273,7 +305,8 @@ export class QuorumAlarm {
       severity: 'critical' as const,
     };
     const notice = kind === 'quorum_lost' ? { ...common, number: 1 } : { ...common, number: 2, context: '' };
-    const notification = notificationOf(notice, config, { logId: consensus.identity.logId, linkKey: '' });
+    const rendered = notificationOf(notice, config, { logId: consensus.identity.logId, linkKey: '' });
+    const notification = { ...rendered, key: `${rendered.key}${keySuffix}` };
     const receiver = await notify.makeReceiver(found);
     const result = await this.#partial.attempt(notification, (rest) =>
       receiver.send(rest, this.#stopped.signal),

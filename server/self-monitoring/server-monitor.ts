@@ -29,7 +29,7 @@ export class ServerMonitor {
 
   /** Answers a probe of the leader. Rejects with NO_LEADER until this server runs Raft, because it does not vote before that. */
   async probe({ padding, period }: ParamsOf<'server.probe'>): Promise<ProbeAnswer> {
-    const { clock, consensus, notify, isWaiting } = this.#options;
+    const { clock, consensus, notify, skipped, isWaiting } = this.#options;
     if (period !== '') this.alarm.noteProgress(period);
     if (isWaiting())
       throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
@@ -37,7 +37,7 @@ export class ServerMonitor {
     const ofRaft = consensus.isDamaged ? 'its Raft log is corrupt' : consensus.raftNode.halted?.message;
     return {
       padding,
-      problem: ofRaft ?? problem,
+      problem: ofRaft ?? (skipped.problem || problem),
       space,
       notify: digestsOf(notify.config()),
       nowMs: clock.nowMs(),

@@ -174,6 +174,20 @@ export class TestServer {
     await starting;
   }
 
+  /** Runs a command on the data directory of this stopped server. The disk needs a process, to which it reports completed writes. */
+  async withFolder<T>(command: (folder: DataFolder) => Promise<T>): Promise<T> {
+    const { clock, random } = this.#cluster;
+    this.#process = new VirtualProcess(clock);
+    try {
+      return await until(
+        this.#cluster,
+        DataFolder.open('/data', { disk: this.disk, random, clock }).then(command),
+      );
+    } finally {
+      this.#process = null;
+    }
+  }
+
   /** Kills the process. With `power`, data that was not flushed is lost too. */
   crash(power = true): void {
     this.process.stop();

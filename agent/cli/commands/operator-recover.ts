@@ -4,9 +4,7 @@ import { Command } from 'commander';
 import { z } from 'zod';
 import { messageOf } from '../../../proto/errors.ts';
 import type { Disk } from '../../../proto/host.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
 import { hostRandom } from '../../../proto/host-random.ts';
-import { DataFolder } from '../../../proto/store/data-dir.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import {
   type DiskReport,
@@ -17,9 +15,9 @@ import {
   recover,
 } from '../../../server/consensus/recover-quorum.ts';
 import { RealDisk } from '../../host/disk.ts';
-import { folderLock } from '../../host/folder-lock.ts';
 import { MemoryDisk } from '../../host/memory-disk.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
+import { openStoppedServer } from '../stopped-server.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends Pick<SharedOptions, 'format'> {
@@ -45,11 +43,7 @@ export function recoverCommand(io: Io): Command {
 async function run(options: Options, io: Io): Promise<void> {
   const disk = new RealDisk();
   const random = hostRandom();
-  if ((await disk.readFile(`${options.dataDir}/meta.json`)) === undefined) {
-    throw new Exit(exitUsage, `${options.dataDir} is not a data directory: it has no meta.json`);
-  }
-  const ports = { disk, random, clock: hostClock(), lock: folderLock };
-  const folder = await DataFolder.open(options.dataDir, ports).catch(fail);
+  const folder = await openStoppedServer(options.dataDir);
   try {
     const remaining = await readPeers(options.peers, folder.meta.nodeId);
     if (!isRecovering(folder)) {

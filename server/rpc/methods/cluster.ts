@@ -61,7 +61,7 @@ export const clusterMethods = defineMethods(clusterRpc, {
     handle: ({ messages }, { context, caller }) => {
       // Raft trusts the sender in a message, so it must match the connection.
       const own = messages.filter((message) => message?.from === caller.nodeId);
-      context.consensus()?.raftNode.receive(own);
+      context.receive(own);
     },
   },
 });

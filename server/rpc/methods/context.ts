@@ -1,7 +1,7 @@
 /** The parts of the server that the RPC methods use. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock, Random } from '../../../proto/host.ts';
-import type { ServerId } from '../../../proto/raft.ts';
+import type { RaftMessage, ServerId } from '../../../proto/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../../proto/rpc.ts';
 import type { PortTester } from '../../../proto/schema/rpc/liveness.ts';
 import type { KeyWrites } from '../../../proto/slices/key-writes.ts';
@@ -31,6 +31,8 @@ export interface MethodContext {
   readonly keyWrites: KeyWrites;
   /** Null while this server is in no cluster. */
   consensus(): Consensus | null;
+  /** Passes the messages of another server to Raft. */
+  receive(messages: readonly RaftMessage[]): void;
   leaderTasks(): LeaderTasks | null;
   monitor(): ServerMonitor | null;
   readonly notify: NotifyPorts;

@@ -35,6 +35,8 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'journal.lost':
     'The journal of an agent was full while no server was reachable. `Evidence.Count` changes are lost.',
   'leader.elected': 'A server has become the leader.',
+  'raft.entry_skipped':
+    'An operator has skipped a write that stopped the servers. `Evidence` has the `Index` of its Raft log entry. A gap comes before this event.',
   'server.added': 'A server was added to the Raft configuration.',
   'server.warning':
     'A voter is down, its disk or the key/value store is nearly full, or notifications are not delivered. `Output` says which.',

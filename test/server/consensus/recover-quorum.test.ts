@@ -11,6 +11,7 @@ import {
   oldLogFolder,
   recover,
 } from '../../../server/consensus/recover-quorum.ts';
+import { SkippedEntries } from '../../../server/consensus/skipped-entries.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
@@ -146,6 +147,7 @@ test('offsets of the lost servers are not used again, and uncertain entries come
   const events = folder.part('events');
   const snapshots = folder.part('snapshots');
   const consensus = await Consensus.open(folder.meta.clusterIdentity as ClusterIdentity, {
+    skipped: new SkippedEntries(folder),
     id: leader.id,
     disk,
     folders: { raft, events, snapshots },
