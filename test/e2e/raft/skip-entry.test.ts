@@ -34,7 +34,6 @@ test('servers that stop at the record of an agent send an alarm, and run again a
     web.fetch('PUT', '/v1/agent/check/register', { Name, TTL: '1h', Status: 'passing', Notes: 'hunter2' });
   const alarms = (kind: string) =>
     [...webhook.accepted.values(), ...webhook.repeated].filter(({ Kind }) => Kind === kind);
-  const events = (server: TestAgent) => server.get<HealthEvent[]>('/v1/events?after=0&limit=1000&wait=0s');
   await fleet.until('web has joined', () => web.get('/v1/catalog/node/web').then(Boolean));
 
   await register('poison');
@@ -72,15 +71,15 @@ test('servers that stop at the record of an agent send an alarm, and run again a
       skipped.add(entry);
       server.restart();
     }
-    const logs = await Promise.all(servers.map(events));
+    const logs = await Promise.all(servers.map((server) => events(server)));
     return (
-      logs.every((each) => each?.some(({ Check }) => Check === 'innocent')) &&
+      logs.every((each) => each.some(({ Check }) => Check === 'innocent')) &&
       alarms('quorum_back').length > 0
     );
   });
   expect(skipped.size).toBeLessThanOrEqual(3);
   const logs = await fleet.until('all servers have the same events', async () => {
-    const all = await Promise.all(servers.map(events));
+    const all = await Promise.all(servers.map((server) => events(server)));
     return new Set(all.map((each) => JSON.stringify(each))).size === 1 && all[0];
   });
   const kinds = logs.map(({ Kind }) => Kind);
@@ -89,3 +88,12 @@ test('servers that stop at the record of an agent send an alarm, and run again a
   expect(logs.filter(({ Check }) => Check === 'poison')).toEqual([]);
   expect(servers.map(({ process }) => process.running)).toEqual([true, true, true]);
 });
+
+/** All events of a server that responds, including those after gaps. */
+async function events(server: TestAgent, after = 0): Promise<HealthEvent[]> {
+  const answer = await server.fetch('GET', `/v1/events?after=${after}&wait=0s`).catch(() => null);
+  const next = /the oldest available event is (\d+)/.exec(answer?.body ?? '')?.[1];
+  if (next !== undefined) return events(server, Number(next) - 1);
+  const page = answer?.status === 200 ? (JSON.parse(answer.body) as HealthEvent[]) : [];
+  return page.length === 0 ? [] : [...page, ...(await events(server, page.at(-1)!.Offset))];
+}
