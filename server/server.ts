@@ -119,7 +119,7 @@ export class Server {
   #leaderTasks: LeaderTasks | null = null;
   #stopEventTasks = async (): Promise<void> => {};
   #monitor: ServerMonitor | null = null;
-  /** An entry has thrown, so the state may be half changed. No request may read it. */
+  /** An entry has thrown, so the state may be half changed. New requests must not read it. */
   #hasFailedEntry = false;
   #leftMs = Number.NEGATIVE_INFINITY;
   #stopGossip: () => void = () => {};

@@ -73,8 +73,7 @@ test('servers that stop at the record of an agent send an alarm, and run again a
     }
     const logs = await Promise.all(servers.map((server) => events(server)));
     return (
-      logs.every((each) => each.some(({ Check }) => Check === 'innocent')) &&
-      alarms('quorum_back').length > 0
+      logs.every((each) => each.some(({ Check }) => Check === 'innocent')) && alarms('quorum_back').length > 0
     );
   });
   expect(skipped.size).toBeLessThanOrEqual(3);
