@@ -24,11 +24,12 @@ async function start() {
   cluster.notify = () => ({
     config: () => config,
     ping: async () => {},
-    makeReceiver: async () => ({
+    makeReceiver: async ({ name }) => ({
+      name,
       async send(notification) {
         if (receiver.isDown) return { kind: 'retry', reason: 'it is down' };
         received.push(notification);
-        return { kind: 'delivered' };
+        return { kind: 'delivered', detail: '' };
       },
     }),
   });
