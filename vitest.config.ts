@@ -46,6 +46,7 @@ const longRounds = [
 const longSuites = [
   'agent/cli/commands/enroll',
   'agent/quiet',
+  'fuzz/requests/requests',
   'interop/dns',
   'interop/gossip',
   'interop/keys-and-locks',

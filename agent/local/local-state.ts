@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../proto/assert.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
+import { cutToLength } from '../../proto/schema/limits.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
 import { withKeys } from '../../proto/with-keys.ts';
 
@@ -96,7 +97,9 @@ export class LocalState {
   }
 
   /** Adds or replaces a check. A known check keeps its status and output. */
-  putCheck(check: OwnCheck): void {
+  putCheck(given: OwnCheck): void {
+    // The servers shorten long notes too, and anti-entropy would find that difference again and again.
+    const check = { ...given, notes: cutToLength(given.notes) };
     const before = this.#checks.get(check.id);
     const next = before === undefined ? check : { ...check, status: before.status, output: before.output };
     if (isDeepStrictEqual(before, next)) return;
@@ -133,7 +136,7 @@ export class LocalState {
       ...owner,
       ...defined,
       status,
-      output,
+      output: cutToLength(output),
       cause,
       ...restart,
     });

@@ -1,10 +1,14 @@
 /** Tokens, policies, roles, auth methods and binding rules as the servers store them. Secrets are stored as hashes only. */
+
 import { z } from 'zod';
 import { resources } from '../acl/permission.ts';
+import { boundedMap } from './bounded.ts';
 
 const text = z.string().max(1_024);
 /** Not `z.uuid()`: the built-in ids, and those that Consul generates, have no valid version digit. */
-const id = z.guid();
+const id = z.guid().max(36);
+/** About 300 years, which is more than a duration in Consul's API can express. */
+const lifetimeMs = z.int().positive().max(1e13);
 const names = z.array(z.string().max(256)).max(100);
 
 /** One rule of a policy. An exact name wins over a prefix, and a longer prefix over a shorter one. */
@@ -19,7 +23,7 @@ export type PolicyRule = z.infer<typeof policyRule>;
 
 export const policyInput = z.object({
   id,
-  name: z.string(),
+  name: text,
   description: text,
   /** Text in Consul's rule language, and the same as a list. */
   rules: z.string().max(262_144),
@@ -50,6 +54,7 @@ export const tokenInput = z.object({
   /** Hexadecimal SHA-256 of the secret; null keeps the secret of an existing token. */
   secretHash: z
     .string()
+    .max(64)
     .regex(/^[0-9a-f]{64}$/)
     .nullable(),
   description: text,
@@ -58,7 +63,7 @@ export const tokenInput = z.object({
   ...identities,
   local: z.boolean(),
   /** Milliseconds from now; null: never, or as before. */
-  expiresInMs: z.int().positive().nullable(),
+  expiresInMs: lifetimeMs.nullable(),
 });
 export type TokenInput = z.infer<typeof tokenInput>;
 
@@ -105,9 +110,7 @@ const jwtAlgorithms = [
 ] as const;
 
 /** From the name of a claim, or a JSON pointer, to its name in binding rules. */
-const claimMappings = z
-  .record(text, text)
-  .refine((map) => Object.keys(map).length <= 100, 'may have 100 claims');
+const claimMappings = boundedMap(text, 100, text);
 
 /** Keeps Consul's keys, because clients compare what they read with what they have written. */
 export const jwtConfig = z.strictObject({
@@ -128,7 +131,7 @@ export const authMethodInput = z.object({
   displayName: text,
   description: text,
   /** Null: its tokens do not expire. */
-  maxTokenTtlMs: z.int().positive().nullable(),
+  maxTokenTtlMs: lifetimeMs.nullable(),
   /** Decides only the field `Local` of its tokens: there are no other datacenters. */
   tokenLocality: z.enum(['', 'local', 'global']),
   config: jwtConfig,

@@ -1,9 +1,17 @@
 /** Rows of the catalog. The HTTP API converts them to Consul's format. */
+
 import { z } from 'zod';
+import {
+  boundedCheckId,
+  boundedMap,
+  boundedName,
+  boundedTags,
+  boundedTexts,
+  shortenedText,
+} from './bounded.ts';
 import { catalogDefinition } from './check-definition.ts';
 import { checkStatus, nodeState } from './status.ts';
 
-const texts = z.record(z.string(), z.string());
 const index = z.number().int().nonnegative();
 
 /** The settings of an agent that the servers need. Those with their default value are omitted. */
@@ -18,13 +26,13 @@ export const agentSettings = z.object({
 
 export const nodeRow = z.object({
   /** Node name: the key of the row. */
-  name: z.string().min(1),
+  name: boundedName.min(1),
   /** Node id; '' for an external node without one. */
-  id: z.string(),
-  address: z.string(),
-  datacenter: z.string(),
-  taggedAddresses: texts.nullable(),
-  meta: texts.nullable(),
+  id: boundedName,
+  address: boundedName,
+  datacenter: boundedName,
+  taggedAddresses: boundedTexts.nullable(),
+  meta: boundedTexts.nullable(),
   settings: agentSettings.optional(),
   state: nodeState,
   /** True for a node that was registered over HTTP and has no agent, so gossip does not know it. */
@@ -36,7 +44,7 @@ export const nodeRow = z.object({
   /** Incarnation in gossip when the leader last updated the row. */
   incarnation: index,
   /** The agent's journal. Only `revision + 1` and later records are applied. A new journal id starts at 1. */
-  journalId: z.string(),
+  journalId: boundedName,
   revision: index,
   createIndex: index,
   modifyIndex: index,
@@ -44,40 +52,40 @@ export const nodeRow = z.object({
 export type NodeRow = z.infer<typeof nodeRow>;
 
 export const serviceRow = z.object({
-  node: z.string(),
-  id: z.string().min(1),
-  name: z.string().min(1),
-  tags: z.array(z.string()),
-  address: z.string(),
+  node: boundedName,
+  id: boundedName.min(1),
+  name: boundedName.min(1),
+  tags: boundedTags,
+  address: boundedName,
   port: z.number().int(),
-  meta: texts,
-  taggedAddresses: z.record(z.string(), z.object({ address: z.string(), port: z.number().int() })),
+  meta: boundedTexts,
+  taggedAddresses: boundedMap(z.object({ address: boundedName, port: z.number().int() })),
   weights: z.object({ passing: z.number().int(), warning: z.number().int() }),
   enableTagOverride: z.boolean(),
-  kind: z.string(),
+  kind: boundedName,
   /** A number of instances, or a share such as `50%`. */
-  minPassing: z.union([index, z.string().regex(/^\d{1,3}%$/)]).optional(),
+  minPassing: z.union([index, boundedName.regex(/^\d{1,3}%$/)]).optional(),
   createIndex: index,
   modifyIndex: index,
 });
 export type ServiceRow = z.infer<typeof serviceRow>;
 
 export const checkRow = z.object({
-  node: z.string(),
-  id: z.string().min(1),
-  name: z.string(),
-  notes: z.string(),
+  node: boundedName,
+  id: boundedCheckId.min(1),
+  name: boundedCheckId,
+  notes: shortenedText,
   /** A `checkStatus`. External registrations may have any text, as in Consul. */
-  status: z.union([checkStatus, z.string()]),
+  status: z.union([checkStatus, boundedName]),
   /** Output at the last change of status. */
-  output: z.string(),
+  output: shortenedText,
   /** Leader's time at the last change of status, RFC 3339. */
-  lastChange: z.string(),
-  serviceId: z.string(),
-  serviceName: z.string(),
-  serviceTags: z.array(z.string()),
+  lastChange: boundedName,
+  serviceId: boundedName,
+  serviceName: boundedName,
+  serviceTags: boundedTags,
   /** Consul's `Type`: ttl, http, tcp, script … or ''. */
-  type: z.string(),
+  type: boundedName,
   /** Consul's `Definition` of a catalog check. For an agent's own, see `check-labels.ts`. */
   definition: catalogDefinition,
   createIndex: index,

@@ -2,7 +2,9 @@
  * The `Definition` of a check in the catalog. It comes from API clients and agents, and the state machine reads it, so it has only
  * known keys with known types: a value that makes the state machine throw would end every server, again at each start.
  */
+
 import { z } from 'zod';
+import { boundedMap } from './bounded.ts';
 
 /** An applied check has up to 32 labels and 64 dependencies of its own, and as many of its target or service. */
 const labelsMax = 128;
@@ -14,10 +16,7 @@ const texts = z.array(z.string().max(65_536)).max(256);
 const flag = z.boolean().optional();
 
 function mapOf<Value extends z.ZodType>(value: Value, keysMax: number) {
-  return z
-    .record(z.string().max(256), value)
-    .refine((map) => Object.keys(map).length <= keysMax, `must have at most ${keysMax} keys`)
-    .optional();
+  return boundedMap(value, keysMax).optional();
 }
 
 export const catalogDefinition = z.strictObject({

@@ -1,12 +1,14 @@
 /** The Raft commands that agents send over RPC, and values that occur in commands. All commands are in `server/fsm/tables/`. */
+
 import { z } from 'zod';
 import { authMethodInput, bindingRuleInput, policyInput, roleInput, tokenInput } from './acl.ts';
+import { boundedCheckId, boundedName, unixMs } from './bounded.ts';
 import { checkRow, nodeRow, serviceRow } from './catalog.ts';
 import { isCursorName } from './cursor-name.ts';
 
 const count = z.number().int().nonnegative();
 
-export const cursorName = z.string().refine(isCursorName);
+export const cursorName = boundedName.refine(isCursorName);
 
 export const someBytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
 /** Chosen by the client that restores the snapshot. */
@@ -54,13 +56,13 @@ export const catalogCommand = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('node.left'),
     v: z.literal(1),
-    node: z.string(),
+    node: boundedName,
     life: count,
     cause: z.enum(['leave', 'operator']),
     /** As in `node.failed`. */
-    observedMs: count.optional(),
+    observedMs: unixMs.optional(),
   }),
-  z.object({ kind: z.literal('node.reap'), v: z.literal(1), node: z.string(), life: count }),
+  z.object({ kind: z.literal('node.reap'), v: z.literal(1), node: boundedName, life: count }),
   /** Consul's catalog/register, for external nodes. */
   z.object({
     kind: z.literal('catalog.register'),
@@ -69,14 +71,14 @@ export const catalogCommand = z.discriminatedUnion('kind', [
       .pick({ name: true, id: true, address: true, datacenter: true, taggedAddresses: true, meta: true })
       .extend({ skipUpdate: z.boolean() }),
     service: serviceRow.omit({ node: true, createIndex: true, modifyIndex: true }).nullable(),
-    checks: z.array(checkRow.omit({ lastChange: true, createIndex: true, modifyIndex: true })),
+    checks: z.array(checkRow.omit({ lastChange: true, createIndex: true, modifyIndex: true })).max(10_000),
   }),
   z.object({
     kind: z.literal('catalog.deregister'),
     v: z.literal(1),
-    node: z.string(),
-    serviceId: z.string(),
-    checkId: z.string(),
+    node: boundedName,
+    serviceId: boundedName,
+    checkId: boundedCheckId,
   }),
 ]);
 export type CatalogCommand = z.infer<typeof catalogCommand>;

@@ -1,18 +1,25 @@
 /** The `Evidence` that an agent sends for an event: any JSON within limits, because every server stores, compares and prints it. */
+
 import { z } from 'zod';
 import { isRecord } from '../type-guards.ts';
+import { customLimits } from './bounded.ts';
 
-/** Characters of its JSON text. */
-const lengthMax = 64 * 1024;
 /** `{ probes: [{ at: 1 }] }` has the depth 3. */
 const depthMax = 16;
 
 type Json = z.core.util.JSONType;
 
-export const evidence = z.custom<Json>(
-  (value) => isJson(value, depthMax) && JSON.stringify(value).length <= lengthMax,
-  `must be JSON of at most ${lengthMax} characters and ${depthMax} levels`,
-);
+/** `lengthMax`: characters of its JSON text. */
+export function boundedJson(lengthMax: number) {
+  const json = z.custom<Json>(
+    (value) => isJson(value, depthMax) && JSON.stringify(value).length <= lengthMax,
+    `must be JSON of at most ${lengthMax} characters and ${depthMax} levels`,
+  );
+  customLimits.add(json);
+  return json;
+}
+
+export const evidence = boundedJson(64 * 1024);
 
 function isJson(value: unknown, levelsLeft: number): boolean {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return true;

@@ -2,7 +2,9 @@
  * Records of an agent's journal: changes that the servers have not acknowledged yet, in order. The pair of
  * journal id and revision makes delivery exactly-once.
  */
+
 import { z } from 'zod';
+import { boundedCheckId, boundedName, boundedTexts, shortenedText } from './bounded.ts';
 import { agentSettings, ownCheck, ownService } from './catalog.ts';
 import { evidence } from './evidence.ts';
 import { checkStatus } from './status.ts';
@@ -20,21 +22,21 @@ export const journalRecord = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('check.status'),
     ...observed,
-    check: z.string(),
+    check: boundedCheckId,
     /** Missing for a check of the node. The catalog may have lost the check, and access rules need its service. */
-    service: z.object({ id: z.string(), name: z.string() }).optional(),
+    service: z.object({ id: boundedName, name: boundedName }).optional(),
     /** Missing if it is empty. A row that is created again needs its labels, dependencies and start period to be notified as defined. */
     definition: ownCheck.shape.definition.optional(),
     status: checkStatus,
-    output: z.string(),
+    output: shortenedText,
     cause: z.enum(['check', 'ttl', 'stale', 'operator']),
     /** Time since the agent started, if the check had its status from before and has not passed since. */
     sinceRestartMs: z.number().nonnegative().optional(),
   }),
   z.object({ kind: z.literal('check.put'), ...observed, check: ownCheck }),
-  z.object({ kind: z.literal('check.remove'), ...observed, check: z.string() }),
+  z.object({ kind: z.literal('check.remove'), ...observed, check: boundedCheckId }),
   z.object({ kind: z.literal('service.put'), ...observed, service: ownService }),
-  z.object({ kind: z.literal('service.remove'), ...observed, service: z.string() }),
+  z.object({ kind: z.literal('service.remove'), ...observed, service: boundedName }),
   z.object({
     /**
      * Older records were dropped because the journal was full. This record has the revision of the last one
@@ -50,7 +52,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
     kind: z.literal('event'),
     ...observed,
     event: z.enum(['security.rejected', 'security.name_conflict', 'agent.stalled', 'agent.clock_jumped']),
-    output: z.string(),
+    output: shortenedText,
     evidence,
   }),
 ]);
@@ -65,12 +67,12 @@ export type JournalDraft = JournalRecord extends infer R
 
 /** Identity of an agent, sent with journal records and rows. */
 export const agentIdentity = z.object({
-  node: z.string().min(1),
-  nodeId: z.string(),
-  address: z.string(),
-  datacenter: z.string(),
-  taggedAddresses: z.record(z.string(), z.string()),
-  meta: z.record(z.string(), z.string()),
+  node: boundedName.min(1),
+  nodeId: boundedName,
+  address: boundedName,
+  datacenter: boundedName,
+  taggedAddresses: boundedTexts,
+  meta: boundedTexts,
   settings: agentSettings.optional(),
 });
 export type AgentIdentity = z.infer<typeof agentIdentity>;

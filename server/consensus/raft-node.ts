@@ -4,6 +4,7 @@
  *
  * Several writes can be pending at once. Messages that depend on a write are sent when it is durable.
  */
+
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Entry, RaftMessage, ServerId } from '../../proto/raft.ts';
@@ -12,6 +13,7 @@ import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { CommandBody, CommandResultOf } from '../fsm/command.ts';
 import { levelOf } from '../fsm/command.ts';
+import { checkCommand } from '../fsm/command-schemas.ts';
 import { ElapsedTime } from '../fsm/elapsed-time.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
 import { RecurringSilences } from '../fsm/silence-match.ts';
@@ -191,7 +193,7 @@ export class RaftNode {
 
   /**
    * Resolves with the result when the command has been applied here. Rejects with the error of the state machine, or with
-   * NOT_LEADER, BUSY (queue full, or a server is too old for the command), TOO_LARGE, CANNOT_WRITE (not written) or
+   * BAD_REQUEST (see `checkCommand`), NOT_LEADER, BUSY (queue full, or a server is too old for the command), TOO_LARGE, CANNOT_WRITE (not written) or
    * OUTCOME_UNKNOWN.
    */
   propose<Body extends CommandBody>(
@@ -203,10 +205,12 @@ export class RaftNode {
     if (!this.isLeader) return Promise.reject(this.#notLeader());
     const { level, silences } = this.#ports.fsm.state;
     if (levelOf(body.kind) > level) return Promise.reject(tooNew(body.kind, level));
+    const checked = checkCommand(body);
+    if (checked instanceof ExpectedError) return Promise.reject(checked);
     const timeMs = this.#ports.clock.wallMs();
     const recurringSilences = this.#recurringSilences.at(silences, timeMs);
     const command = {
-      body,
+      body: checked,
       idempotencyKey,
       timeMs,
       elapsedMs: this.#elapsed.ms,

@@ -2,10 +2,12 @@
  * Commands in the Raft log. Each has a kind and a version; a server that does not know the version stops with
  * an error instead of guessing. The leader sets both times, because the state machine must not read a clock.
  */
+
 import { decode, encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Change } from './change.ts';
 import { type CommandError, type CommandResult, unchanged } from './outcome.ts';
+import { removeMapPrototypes } from './plain-data.ts';
 import { type Commands, type State, tables } from './state.ts';
 
 export type CommandKind = keyof Commands;
@@ -65,6 +67,7 @@ export function encodeCommand(command: Command): Uint8Array {
  */
 export function decodeCommand(data: Uint8Array, index: number): Command {
   const command = decode(data) as Command;
+  removeMapPrototypes(command.body);
   const { kind, v } = command.body;
   if (commands.get(kind)?.definition.version !== v) {
     throw new ExpectedError(

@@ -1,9 +1,11 @@
 /** Validates a snapshot that an operator restores, and merges it into all tables. `tables/restore.ts` collects its pieces. */
+
 import { z } from 'zod';
 import { decode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Change } from './change.ts';
 import type { StateRecord } from './core-state.ts';
+import { hasDepthAtMost } from './plain-data.ts';
 import { formatProblem, recordKinds } from './snapshot.ts';
 import { type State, tables } from './state.ts';
 import { count } from './table.ts';
@@ -38,11 +40,16 @@ export function recordsIn(number: number, bytes: Uint8Array, level: number): Sta
     const [kind, row] = Array.isArray(record) ? record : [];
     if ((kind === 'head') !== (number === 1 && at === 0))
       throw unreadable(number, 'the header must be the first record');
+    if (!hasDepthAtMost(record, recordDepthMax))
+      throw unreadable(number, `a record has more than ${recordDepthMax} levels`);
     const problem = kind === 'head' ? headProblem(row, level) : rowProblem(kind, row);
     if (problem !== null) throw unreadable(number, problem.slice(0, 300));
   }
   return (records as StateRecord[]).filter(isRestored);
 }
+
+/** The schemas of rows ignore unknown keys, and those must not be too deep to compare or to encode. */
+const recordDepthMax = 32;
 
 const head = z.object({
   format: count,

@@ -10,6 +10,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import { estimateBytes } from '../../proto/slices/size.ts';
 import { checkLevel } from './command-level.ts';
 import type { EventCount, StateHead, StateRecord } from './core-state.ts';
+import { removeMapPrototypes } from './plain-data.ts';
 import { emptyState, type State, tables } from './state.ts';
 
 /** Version of the record list. Servers reject snapshots of another version. */
@@ -104,6 +105,7 @@ export class StateBuilder {
         `the snapshot has records of the unknown kind "${kind}": ${upgradeAdvice}`,
       );
     }
+    removeMapPrototypes(row);
     known.definition.load(this.#state, row);
   }
 

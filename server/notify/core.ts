@@ -7,9 +7,10 @@
  * A notice is saved before it is sent. So the next leader sends the same text with the same key if it does not know whether this
  * one was delivered.
  */
-import { isDeepStrictEqual } from 'node:util';
+
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
+import { isSameData } from '../fsm/plain-data.ts';
 import type { State } from '../fsm/state.ts';
 import type { Incident, RecordBatch } from '../fsm/tables/notify.ts';
 import { listProblems } from '../problems/list.ts';
@@ -124,7 +125,7 @@ export class NotifyCore {
     for (const notice of notices) this.deliveries.add(notice, now);
     for (const notice of refreshes)
       this.deliveries.outboxes.get(notice.receiver)!.refresh({ ...notice, sequence: 0 });
-    this.#changes.putDifference('progress', before.progress, notified.progress, isDeepStrictEqual);
+    this.#changes.putDifference('progress', before.progress, notified.progress, isSameData);
     this.#changes.putDifference('flap', before.flap, notified.flap, Object.is);
     this.#notified = notified;
     this.#offset = state.events.last;

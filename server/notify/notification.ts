@@ -26,27 +26,29 @@ export interface Alert {
   readonly offset: number;
 }
 
-export type NotificationKind =
-  | 'firing'
+export const notificationKinds = [
+  'firing',
   /** The problem lasts, and `repeat` has passed. */
-  | 'repeat'
+  'repeat',
   /** Some problems of a group have ended, and others last. `alerts` has those that ended. */
-  | 'partly_resolved'
-  | 'resolved'
+  'partly_resolved',
+  'resolved',
   /** A check changes its status too often. */
-  | 'flapping'
-  | 'steady'
+  'flapping',
+  'steady',
   /** The problem was acknowledged; `note` has the name. */
-  | 'acknowledged'
+  'acknowledged',
   /** A large share of the nodes or checks failed at once. */
-  | 'outage'
+  'outage',
   /** Replaces notifications that have waited for a receiver that people read. `alerts` has the last state of each. */
-  | 'summary'
+  'summary',
   /** This server has no quorum: sent without Raft. */
-  | 'quorum_lost'
-  | 'quorum_back'
+  'quorum_lost',
+  'quorum_back',
   /** `rollcall notify test` */
-  | 'test';
+  'test',
+] as const;
+export type NotificationKind = (typeof notificationKinds)[number];
 
 export interface Notification {
   /**

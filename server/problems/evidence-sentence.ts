@@ -15,8 +15,10 @@ export function evidenceSentence(evidence: unknown): string {
   }
   // A helper that did not reply knows nothing about the node.
   const witnesses = new Set([
-    ...recordsIn(confirmations).map(({ from }) => String(from)),
-    ...recordsIn(helpers).flatMap(({ name, result }) => (result === 'timeout' ? [] : [String(name)])),
+    ...recordsIn(confirmations).flatMap(({ from }) => (typeof from === 'string' ? [from] : [])),
+    ...recordsIn(helpers).flatMap(({ name, result }) =>
+      result !== 'timeout' && typeof name === 'string' ? [name] : [],
+    ),
   ]);
   witnesses.delete(declaredBy);
   const others =

@@ -30,6 +30,8 @@ export class TestCluster {
   notify: ((process: Clock) => NotifyPorts) | undefined;
   /** Default: the servers enroll no hosts. */
   authority: Authority | undefined;
+  /** Of all servers. Default: nothing is logged. */
+  logger = silent;
 
   constructor(seed: string) {
     this.random = new SeededRandom(seed);
@@ -210,7 +212,7 @@ export class TestServer {
       clock: process,
       random,
       gossip: this.gossip,
-      logger: silent,
+      logger: this.#cluster.logger,
       transport: (host) => this.#transport(host, process),
       ...(this.#cluster.notify !== undefined && { notify: this.#cluster.notify(process) }),
       authority: this.#cluster.authority,

@@ -1,6 +1,8 @@
 /** Which silence applies to a failure. */
+
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
+import { ownValue } from '../../../proto/type-guards.ts';
 import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 
 /** `target.check` is undefined for the node itself. As on the servers, a pattern matches only names that exist. */
@@ -18,7 +20,7 @@ export function findSilence(
       matches(silence.Check, [check?.ID ?? '', check?.Name ?? '']) &&
       matches(silence.Tag, check?.Tags ?? []) &&
       Object.entries(silence.Labels).every(([name, pattern]) =>
-        matches(pattern, [check?.Labels[name] ?? '']),
+        matches(pattern, [ownValue(check?.Labels ?? {}, name) ?? '']),
       ),
   );
 }

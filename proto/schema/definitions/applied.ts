@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { isHost } from '../../text/address.ts';
 import { parseCron } from '../../text/cron.ts';
 import { type AppliedRight, referencesIn, rightsNeeded } from '../applied-rights.ts';
+import { boundedName } from '../bounded.ts';
 import type { Labelled } from '../check-labels.ts';
 import type { appliedKinds } from '../constants.ts';
 import { nodeMeta, nodeNamePattern, nodeNameRule } from '../node-meta.ts';
@@ -58,7 +59,7 @@ export const appliedInputs = {
   targets: z
     .strictObject({
       ...nodeKeys,
-      address: z.string().optional().describe('Its address in the catalog and in DNS.'),
+      address: boundedName.optional().describe('Its address in the catalog and in DNS.'),
       from: z
         .strictObject({
           agents: z.int().min(1).max(agentsMax).optional().describe('How many check it; default: 3.'),

@@ -1,6 +1,8 @@
 /** Check definitions: Consul's fields and our own, with defaults. */
+
 import { z } from 'zod';
 import { parseCron } from '../../text/cron.ts';
+import { boundedCheckId, boundedName } from '../bounded.ts';
 import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';
 import type { Dependency } from '../check-labels.ts';
 import { type CheckSpec, checkTypeSchemas } from './check-types.ts';
@@ -18,11 +20,10 @@ const aliasIntervalMs = 10_000;
 const staleAfterDefault = 3;
 
 const commonKeys = {
-  id: z.string().optional().describe('Unique on this agent; default: the name.'),
-  name: z.string().optional().describe('Name in lists and notifications.'),
+  id: boundedCheckId.optional().describe('Unique on this agent; default: the name.'),
+  name: boundedCheckId.optional().describe('Name in lists and notifications.'),
   notes: z.string().optional().describe('Free text, shown with the check.'),
-  service_id: z
-    .string()
+  service_id: boundedName
     .optional()
     .describe('The service that it belongs to; without one it belongs to the node.'),
   token: z

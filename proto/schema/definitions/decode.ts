@@ -233,7 +233,9 @@ function messageOfIssue(issue: z.core.$ZodIssue, value: unknown): string {
     case 'too_small':
       return `must be at least ${issue.minimum}`;
     case 'too_big':
-      return `must be at most ${issue.maximum}`;
+      return issue.origin === 'string' || issue.origin === 'array'
+        ? `must have at most ${issue.maximum} ${issue.origin === 'string' ? 'characters' : 'items'}`
+        : `must be at most ${issue.maximum}`;
     case 'invalid_union':
       return issue.message === 'Invalid input' ? `cannot be ${describe(value)}` : issue.message;
     default:

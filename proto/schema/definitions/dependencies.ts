@@ -1,5 +1,7 @@
 /** `labels` and `depends_on` of checks and services, for notifications. */
+
 import { z } from 'zod';
+import { boundedCheckId, boundedName } from '../bounded.ts';
 import type { Dependency } from '../check-labels.ts';
 import type { Refuse } from './fields.ts';
 
@@ -13,12 +15,11 @@ export const labelsKey = z
   .describe('For routes and silences of notifications, such as { team: shop }.');
 
 const dependencyInput = z.strictObject({
-  node: z.string().optional().describe('Name of a node.'),
-  service: z
-    .string()
+  node: boundedName.optional().describe('Name of a node.'),
+  service: boundedName
     .optional()
     .describe('Name of a service. Without a node it is down when all its instances are.'),
-  check: z.string().optional().describe('Id of a check; without a node, of this agent.'),
+  check: boundedCheckId.optional().describe('Id of a check; without a node, of this agent.'),
 });
 
 export const dependsOnKey = z

@@ -1,6 +1,8 @@
 /** Service definitions with Consul's fields. */
+
 import { z } from 'zod';
 import { isUnspecified } from '../../text/address.ts';
+import { boundedMap, boundedName, boundedTags } from '../bounded.ts';
 import { isReservedServiceId, reservedIdText } from '../built-in-checks.ts';
 import type { OwnService } from '../catalog.ts';
 import {
@@ -25,24 +27,21 @@ const metaValueLengthMax = 512;
 /** A definition with snake_case keys, for the JSON Schema. */
 export const serviceInput = z
   .strictObject({
-    id: z.string().optional().describe('Unique on this agent; default: the name.'),
-    name: z
-      .string()
+    id: boundedName.optional().describe('Unique on this agent; default: the name.'),
+    name: boundedName
       .optional()
       .describe('Name in the catalog and in DNS, the same for all instances. Required.'),
-    tags: z.array(z.string()).optional().describe('Tags for filters, DNS and routes of notifications.'),
-    address: z.string().optional().describe("IP address or host name; default: the node's."),
+    tags: boundedTags.optional().describe('Tags for filters, DNS and routes of notifications.'),
+    address: boundedName.optional().describe("IP address or host name; default: the node's."),
     port: port.optional().describe('Port of the service.'),
     ports: servicePorts,
     meta: z.record(z.string(), z.string()).optional().describe('Metadata, shown in the catalog.'),
-    tagged_addresses: z
-      .record(
-        z.string(),
-        z.strictObject({
-          address: z.string().optional().describe('IP address or host name.'),
-          port: port.optional().describe('Port at this address.'),
-        }),
-      )
+    tagged_addresses: boundedMap(
+      z.strictObject({
+        address: boundedName.optional().describe('IP address or host name.'),
+        port: port.optional().describe('Port at this address.'),
+      }),
+    )
       .optional()
       .describe('More addresses by name, such as lan and wan.'),
     weights: z
@@ -66,7 +65,7 @@ export const serviceInput = z
       .describe(
         'The service is a problem with fewer instances in service discovery: a number, or a share such as 50%.',
       ),
-    kind: z.string().optional().describe("Consul's kind of service; it is only stored."),
+    kind: boundedName.optional().describe("Consul's kind of service; it is only stored."),
     token: z
       .string()
       .optional()

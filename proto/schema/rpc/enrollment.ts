@@ -4,9 +4,15 @@ import type { Refusal, RejoinRefusal, RejoinRequest } from '../../enrollment/exc
 import { roles } from '../../enrollment/join-token.ts';
 import { call, noParams } from './wire.ts';
 
-const secretHash = z.string().regex(/^[0-9a-f]{64}$/);
+const secretHash = z
+  .string()
+  .max(64)
+  .regex(/^[0-9a-f]{64}$/);
 const role = z.enum(roles);
-const nodeName = z.string().regex(/^[A-Za-z0-9._-]{1,128}$/);
+const nodeName = z
+  .string()
+  .max(128)
+  .regex(/^[A-Za-z0-9._-]{1,128}$/);
 /** SubjectPublicKeyInfo in base64. */
 const publicKey = z.base64().max(256);
 
@@ -59,7 +65,7 @@ export const enrollingHost = z.object({
 export type EnrollingHost = z.infer<typeof enrollingHost>;
 
 export const enrolledNode = enrollingHost.extend({
-  accessorIds: perToken(z.guid()),
+  accessorIds: perToken(z.guid().max(36)),
   /** '' for the first server. */
   joinTokenId: z.string(),
   /** The node has left with `missing_after: never`. It may come back, unless another host takes its name first. */

@@ -12,7 +12,10 @@ const value = z
   .max(Math.ceil(kvBytesMax / 3) * 4)
   .regex(/^[A-Za-z0-9+/]*={0,2}$/);
 /** An unsigned 64-bit number in decimal, because locks use all its bits. */
-const flags = z.string().regex(/^(?:0|[1-9]\d{0,19})$/);
+const flags = z
+  .string()
+  .max(20)
+  .regex(/^(?:0|[1-9]\d{0,19})$/);
 
 export const keyRow = z.object({
   key: z.string().min(1),
@@ -28,7 +31,7 @@ export const keyRow = z.object({
 export type KeyRow = Readonly<z.infer<typeof keyRow>>;
 
 /** One of Consul's verbs, such as `set` or `check-index`. Fields that the verb does not use are ignored. */
-const keyOperation = z.object({
+export const keyOperation = z.object({
   verb: z.string().max(64),
   key,
   value,

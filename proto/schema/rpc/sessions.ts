@@ -6,7 +6,7 @@ import { call, type Nothing } from './wire.ts';
 const index = z.int().nonnegative();
 const checkIds = z.array(z.string().max(512)).max(64).readonly();
 
-const sessionDraft = z.object({
+export const sessionDraft = z.object({
   name: z.string().max(512),
   node: z.string().max(512),
   lockDelayNs: z.number().nonnegative(),

@@ -1,9 +1,12 @@
 /** Silences suppress notifications for some time. The events are still written to the event log. */
+
 import { z } from 'zod';
+import { boundedMap } from '../bounded.ts';
+import { unixMsMax } from '../limits.ts';
 import { call, type Nothing, noParams } from './wire.ts';
 
 const pattern = z.string().max(512);
-const unixMs = z.number().int().nonnegative();
+const unixMs = z.number().int().nonnegative().max(unixMsMax);
 
 /** Silences that the servers store. */
 export const silencesMax = 1_000;
@@ -18,7 +21,7 @@ export const silenceMatch = z.object({
   check: pattern,
   /** One of the tags of the service. */
   tag: pattern,
-  labels: z.record(z.string().max(128), pattern),
+  labels: boundedMap(pattern, 128, z.string().max(128)),
 });
 export type SilenceMatch = z.infer<typeof silenceMatch>;
 

@@ -3,13 +3,13 @@
  * chain. Maintenance checks emit maintenance events, and serfHealth emits none.
  */
 
-import { isDeepStrictEqual } from 'node:util';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { EventDraft } from '../../../proto/schema/event.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
+import { isSameData } from '../plain-data.ts';
 
 /** A check without the time and the indexes, which the state machine adds. */
 export type CheckInput = Omit<CheckRow, 'lastChange' | 'createIndex' | 'modifyIndex'>;
@@ -54,7 +54,7 @@ export function writeCheck(change: Change, input: CheckInput, output: OutputPoli
 /** Ignores the modify index. Compares first what differs most often. */
 function isSame(before: CheckRow, row: CheckRow): boolean {
   if (before.output !== row.output || before.status !== row.status) return false;
-  return isDeepStrictEqual({ ...before, modifyIndex: row.modifyIndex }, row);
+  return isSameData({ ...before, modifyIndex: row.modifyIndex }, row);
 }
 
 /** Writes a check and emits an event when it is new or its status changed. Returns true when the row differed. */

@@ -1,6 +1,5 @@
 /** Creates, updates and removes rows of nodes. */
 
-import { isDeepStrictEqual } from 'node:util';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
@@ -11,6 +10,7 @@ import type { Change } from '../change.ts';
 import type { EnrollmentState } from '../enrollment-state.ts';
 import type { CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
+import { isSameData } from '../plain-data.ts';
 import { writeCheck } from './checks.ts';
 import { putConsulService } from './servers.ts';
 
@@ -135,7 +135,7 @@ function refreshNode(change: Change, row: NodeRow, identity: AgentIdentity): Nod
     row.address === host.address &&
     row.datacenter === host.datacenter &&
     sameTexts(row.taggedAddresses, host.taggedAddresses) &&
-    isDeepStrictEqual(row.settings, host.settings) &&
+    isSameData(row.settings, host.settings) &&
     sameTexts(row.meta, host.meta);
   if (isSame) return row;
   const { settings: _, ...kept } = row;

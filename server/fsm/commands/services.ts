@@ -1,9 +1,9 @@
 /** Writes rows of services and emits their events. Removing a service also removes its checks, with one event. */
 
-import { isDeepStrictEqual } from 'node:util';
 import { type OwnService, ownService } from '../../../proto/schema/catalog.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
+import { isSameData } from '../plain-data.ts';
 import type { EventMeta } from './checks.ts';
 
 const ownKeys = ownService.keyof().options;
@@ -12,7 +12,7 @@ const ownKeys = ownService.keyof().options;
 export function writeService(change: Change, node: string, service: OwnService): boolean {
   const before = change.catalog.service(node, service.id);
   const isSame = (key: keyof OwnService) =>
-    before?.[key] === service[key] || isDeepStrictEqual(before?.[key], service[key]);
+    before?.[key] === service[key] || isSameData(before?.[key], service[key]);
   if (ownKeys.every(isSame)) return false;
   change.catalog.putService(
     withKeys(service, {
@@ -24,7 +24,7 @@ export function writeService(change: Change, node: string, service: OwnService):
   for (const check of change.catalog.checksOf(node)) {
     if (check.serviceId !== service.id) continue;
     const copy = { ...check, serviceName: service.name, serviceTags: service.tags };
-    if (!isDeepStrictEqual(check, copy)) change.catalog.putCheck({ ...copy, modifyIndex: change.index });
+    if (!isSameData(check, copy)) change.catalog.putCheck({ ...copy, modifyIndex: change.index });
   }
   return true;
 }

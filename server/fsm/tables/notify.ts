@@ -1,5 +1,7 @@
 /** What the leader has notified and still has to notify. `server/notify/records.ts` lists the keys. Only incidents are restored. */
+
 import { z } from 'zod';
+import { alert, notifyRecord, text } from '../../notify/record-schemas.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
@@ -9,21 +11,9 @@ const severity = z.enum(['critical', 'warning']);
 /** A node, check or service that a receiver knows as failing. It stays until its recovery was notified. */
 const member = z.object({
   /** Key and id of its problem. */
-  key: z.string(),
-  problem: z.string(),
-  alert: z.object({
-    node: z.string(),
-    service: z.string(),
-    serviceName: z.string().optional(),
-    check: z.string(),
-    name: z.string(),
-    status: z.string(),
-    output: z.string(),
-    sinceMs: z.number(),
-    resolvedMs: z.number().nullable(),
-    labels: z.record(z.string(), z.string()),
-    offset: count,
-  }),
+  key: text,
+  problem: text,
+  alert,
   /** What the receiver was told. */
   severity,
   /** What is true now; null after the recovery. */
@@ -44,27 +34,24 @@ export type Member = Readonly<z.infer<typeof member>>;
 
 /** What one receiver was told under one id. It begins with its first notification. */
 const incident = z.object({
-  id: z.string(),
-  receiver: z.string(),
+  id: text,
+  receiver: text,
   /** See `Notice`. */
-  lane: z.string(),
+  lane: text,
   /** One problem, those with the same values of `group`, or many that began at the same time. */
   kind: z.enum(['single', 'group', 'combined']),
   /** Of an outage, such as `datacenter dc1`; otherwise ''. */
-  scope: z.string(),
+  scope: text,
   hasEnded: z.boolean(),
   /** Number of the newest notification. */
   number: count,
   /** Time of the cluster when that was made, in milliseconds. */
   notifiedMs: z.number(),
-  members: z.array(member).readonly(),
+  members: z.array(member).max(1_000_000).readonly(),
 });
 export type Incident = Readonly<z.infer<typeof incident>>;
 
-const savedRecord: z.ZodType<[string, unknown]> = z.union([
-  z.tuple([z.string().startsWith('incident/'), incident]),
-  z.tuple([z.string().regex(/^(?!incident\/)/), z.unknown()]),
-]);
+export const savedRecord = notifyRecord(incident);
 
 export interface NotifyState {
   /** By key. */
@@ -130,7 +117,6 @@ function mergeRecords(
   isSameLog: boolean,
 ): Map<string, unknown> {
   if (isSameLog && present.size > 0) return new Map(present);
-  // A restore validates incidents only.
   const undelivered = recordsOf<Record<string, unknown> | null>(restored, 'notice').flatMap((notice) =>
     notice?.number === 1 && typeof notice.receiver === 'string' && typeof notice.incident === 'string'
       ? incidentKey({ receiver: notice.receiver, id: notice.incident })

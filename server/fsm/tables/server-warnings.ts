@@ -4,7 +4,7 @@ import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 
-const serverWarning = z.object({
+export const serverWarning = z.object({
   kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', 'store']),
   /** Id of the server, or name of the receiver. Only one warning of a kind is open for it. */
   subject: z.string(),

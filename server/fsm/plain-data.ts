@@ -1,0 +1,54 @@
+/** Makes decoded commands and snapshot records safe to read, and compares them. */
+
+/** The fields of commands and rows whose value is a map with keys that users choose. */
+export const userMapFields: ReadonlySet<string> = new Set([
+  'meta',
+  'taggedAddresses',
+  'labels',
+  'Labels',
+  'Header',
+  'ClaimMappings',
+  'ListClaimMappings',
+]);
+
+/**
+ * Removes the prototype of the maps in `userMapFields`, in place, so that `labels.constructor` is undefined unless a user has set it.
+ * Other objects keep theirs, because rows from decoding and from object literals should share their hidden classes.
+ */
+export function removeMapPrototypes(value: unknown): void {
+  if (!isContainer(value)) return;
+  if (Array.isArray(value)) {
+    for (const item of value) removeMapPrototypes(item);
+    return;
+  }
+  for (const key in value) {
+    const inner = value[key];
+    if (!isContainer(inner)) continue;
+    if (userMapFields.has(key) && !Array.isArray(inner)) Object.setPrototypeOf(inner, null);
+    else removeMapPrototypes(inner);
+  }
+}
+
+/**
+ * Deep equality of plain data. Unlike `isDeepStrictEqual` it ignores prototypes: a map that the state machine has built has one until
+ * it is loaded from a snapshot, and servers must decide alike whether or not they have restarted.
+ */
+export function isSameData(one: unknown, other: unknown): boolean {
+  if (one === other) return true;
+  if (!isContainer(one) || !isContainer(other) || Array.isArray(one) !== Array.isArray(other)) return false;
+  const keys = Object.keys(one);
+  return (
+    keys.length === Object.keys(other).length &&
+    keys.every((key) => Object.hasOwn(other, key) && isSameData(one[key], other[key]))
+  );
+}
+
+/** Whether lists and maps are nested at most `levels` deep. `{ a: [1] }` has two levels. */
+export function hasDepthAtMost(value: unknown, levels: number): boolean {
+  if (!isContainer(value)) return true;
+  return levels > 0 && Object.values(value).every((inner) => hasDepthAtMost(inner, levels - 1));
+}
+
+function isContainer(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !(value instanceof Uint8Array);
+}
