@@ -1,67 +1,94 @@
 /** The schemas of the records that `records.ts` lists. The leader writes them, and must never be refused, so the limits are wide. */
+
 import { z } from 'zod';
-import { boundedMap, type ShapeOf, shortenedTo } from '../../proto/schema/bounded.ts';
+import type { ShapeOf } from '../../proto/schema/bounded.ts';
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
+import { alertFields, incident, number, text, texts } from '../fsm/tables/notify.ts';
 import { type Alert, notificationKinds } from './notification.ts';
 import type { Due, Progress } from './reconcile/types.ts';
 import type { FailedNotice, Notice, Position, ReceiverRecord, RecentNotification } from './records.ts';
 import type { Flap } from './suppression/flapping.ts';
 
-export const text = shortenedTo(1024 * 1024);
-const number = z.number();
 const flag = z.boolean();
-const texts = boundedMap(text, 1_024);
 const list = <Item extends z.ZodType>(item: Item) => z.array(item).max(1_000_000);
 const severity = z.enum(['critical', 'warning']);
 
-export const alert = z.object({
-  ...{ node: text, service: text, serviceName: text.optional(), check: text, name: text, status: text },
-  ...{ output: text, sinceMs: number, resolvedMs: number.nullable(), labels: texts, offset: number },
-} satisfies ShapeOf<Alert>);
+const alert = z.object(alertFields satisfies ShapeOf<Alert>);
 
 const content = { severity: z.enum(['critical', 'warning', 'info']), alerts: list(alert), total: number };
 const notice = z.object({
-  ...{
-    sequence: number,
-    receiver: text,
-    incident: text,
-    lane: text,
-    number,
-    kind: z.enum(notificationKinds),
-  },
+  sequence: number,
+  receiver: text,
+  incident: text,
+  lane: text,
+  number,
+  kind: z.enum(notificationKinds),
   ...content,
-  ...{
-    note: text.optional(),
-    context: text.optional(),
-    open: z.object(content).optional(),
-    createdMs: number,
-  },
+  note: text.optional(),
+  context: text.optional(),
+  open: z.object(content).optional(),
+  createdMs: number,
 } satisfies ShapeOf<Notice>);
 
 const recent = z.object({
-  ...{ atMs: number, receiver: text, incident: text, number, kind: text, title: text },
-  ...{ result: z.enum(['delivered', 'failed']), detail: text, sequence: number },
+  atMs: number,
+  receiver: text,
+  incident: text,
+  number,
+  kind: text,
+  title: text,
+  result: z.enum(['delivered', 'failed']),
+  detail: text,
+  sequence: number,
 } satisfies ShapeOf<RecentNotification>);
 
 const problem = z.object({
-  ...{ node: text, service: text, serviceName: text, check: text, checkName: text, tags: list(text) },
-  ...{ datacenter: text, labels: texts, meta: texts, nodes: list(text).optional() },
-  ...{ kind: z.enum(['check', 'node', 'service', 'server']), key: text, id: text, severity, status: text },
-  ...{ output: text, offset: number, severityOffset: number, sinceMs: number },
-  ...{ criticalSinceMs: number.nullable(), failingMs: number, criticalMs: number, earlierMs: number },
+  node: text,
+  service: text,
+  serviceName: text,
+  check: text,
+  checkName: text,
+  tags: list(text),
+  datacenter: text,
+  labels: texts,
+  meta: texts,
+  nodes: list(text).optional(),
+  kind: z.enum(['check', 'node', 'service', 'server']),
+  key: text,
+  id: text,
+  severity,
+  status: text,
+  output: text,
+  offset: number,
+  severityOffset: number,
+  sinceMs: number,
+  criticalSinceMs: number.nullable(),
+  failingMs: number,
+  criticalMs: number,
+  earlierMs: number,
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
-  ...{ isStarting: flag, startPeriodUntilMs: number.nullable(), isMarked: flag, causes: list(text) },
+  isStarting: flag,
+  startPeriodUntilMs: number.nullable(),
+  isMarked: flag,
+  causes: list(text),
   ended: z.object({ atMs: number, status: text, output: text }).nullable(),
 } satisfies ShapeOf<Problem>);
 
 const due = z.object({
-  ...{ receiver: text, severity, severityOffset: number, atMs: number, isNotified: flag },
+  receiver: text,
+  severity,
+  severityOffset: number,
+  atMs: number,
+  isNotified: flag,
 } satisfies ShapeOf<Due>);
 
 const progress = z.object({
   severity: severity.nullable(),
   suppressedBy: text.nullable() as z.ZodType<Progress['suppressedBy']>,
-  ...{ isAcknowledged: flag, releasedMs: number.nullable(), parent: text, due: list(due) },
+  isAcknowledged: flag,
+  releasedMs: number.nullable(),
+  parent: text,
+  due: list(due),
   ended: problem.nullable(),
 } satisfies ShapeOf<Progress>);
 
@@ -76,10 +103,9 @@ const receiver = z.object({
 
 export const recordKey = text;
 
-/** A key and its value. The schema of an incident is a parameter, because its table defines it. */
-export function notifyRecord(incident: z.ZodType): z.ZodType<[string, unknown]> {
-  const values = { position, incident, progress, flap, notice, failed, recent, receiver };
-  return z.union(
-    Object.entries(values).map(([prefix, value]) => z.tuple([recordKey.startsWith(prefix), value])),
-  );
-}
+const values = { position, incident, progress, flap, notice, failed, recent, receiver };
+
+/** A key and its value. */
+export const notifyRecord: z.ZodType<[string, unknown]> = z.union(
+  Object.entries(values).map(([prefix, value]) => z.tuple([recordKey.startsWith(prefix), value])),
+);

@@ -1,10 +1,31 @@
 /** What the leader has notified and still has to notify. `server/notify/records.ts` lists the keys. Only incidents are restored. */
 
 import { z } from 'zod';
-import { alert, notifyRecord, text } from '../../notify/record-schemas.ts';
+import { boundedMap, customLimits, shortenedTo } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
+
+/** The leader writes these records and must never be refused, so the limits are wide. */
+export const text = shortenedTo(1024 * 1024);
+/** A time can be infinite, which means never. */
+export const number = z.custom<number>((value) => typeof value === 'number', 'must be a number');
+customLimits.add(number);
+export const texts = boundedMap(text, 1_024);
+
+export const alertFields = {
+  node: text,
+  service: text,
+  serviceName: text.optional(),
+  check: text,
+  name: text,
+  status: text,
+  output: text,
+  sinceMs: number,
+  resolvedMs: number.nullable(),
+  labels: texts,
+  offset: number,
+};
 
 const severity = z.enum(['critical', 'warning']);
 
@@ -13,15 +34,15 @@ const member = z.object({
   /** Key and id of its problem. */
   key: text,
   problem: text,
-  alert,
+  alert: z.object(alertFields),
   /** What the receiver was told. */
   severity,
   /** What is true now; null after the recovery. */
   current: severity.nullable(),
   /** Cluster time at which `current` changed, in milliseconds. */
-  changedMs: z.number(),
+  changedMs: number,
   /** Cluster time and newest event when the failure was notified. */
-  notifiedMs: z.number(),
+  notifiedMs: number,
   notifiedOffset: count,
   /** The receiver was told of an acknowledgement. */
   isAcknowledged: z.boolean(),
@@ -33,7 +54,7 @@ const member = z.object({
 export type Member = Readonly<z.infer<typeof member>>;
 
 /** What one receiver was told under one id. It begins with its first notification. */
-const incident = z.object({
+export const incident = z.object({
   id: text,
   receiver: text,
   /** See `Notice`. */
@@ -46,12 +67,16 @@ const incident = z.object({
   /** Number of the newest notification. */
   number: count,
   /** Time of the cluster when that was made, in milliseconds. */
-  notifiedMs: z.number(),
+  notifiedMs: number,
   members: z.array(member).max(1_000_000).readonly(),
 });
 export type Incident = Readonly<z.infer<typeof incident>>;
 
-export const savedRecord = notifyRecord(incident);
+/** For a restore, which takes over only incidents. `server/notify/record-schemas.ts` has the schemas of the other records. */
+const savedRecord: z.ZodType<[string, unknown]> = z.union([
+  z.tuple([z.string().startsWith('incident/'), incident]),
+  z.tuple([z.string().regex(/^(?!incident\/)/), z.unknown()]),
+]);
 
 export interface NotifyState {
   /** By key. */
@@ -117,6 +142,7 @@ function mergeRecords(
   isSameLog: boolean,
 ): Map<string, unknown> {
   if (isSameLog && present.size > 0) return new Map(present);
+  // A restore validates incidents only.
   const undelivered = recordsOf<Record<string, unknown> | null>(restored, 'notice').flatMap((notice) =>
     notice?.number === 1 && typeof notice.receiver === 'string' && typeof notice.incident === 'string'
       ? incidentKey({ receiver: notice.receiver, id: notice.incident })

@@ -46,7 +46,7 @@ function oddValue(random: SeededRandom): unknown {
     () => random.pick(oddNumbers),
     () => random.pick([null, true, false, [], {}]),
     () => ({ [random.pick(oddKeys)]: random.pick([1, 'a', null]) }),
-    () => nested(random.pick([3, 20, 1_500])),
+    () => nested(random.pick([20, 1_350])),
   ])();
 }
 

@@ -1,5 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { z } from 'zod';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
+import { commandSchemas } from '../../../server/consensus/command-schemas.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { operationOf } from '../kv/fixtures.ts';
 
@@ -166,6 +168,8 @@ test('a server stops at a command of a newer version and loses nothing', async (
   const leader = await cluster.grow(1);
   const { raftNode } = leader.consensus;
   const newer = { kind: 'quota.set', v: 1 } as unknown as CatalogCommand;
+  // The newer server that proposes it has a schema for it.
+  vi.spyOn(commandSchemas, 'get').mockReturnValueOnce(z.any());
   await expect(until(cluster, raftNode.propose(newer))).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
   expect(leader.halted?.message).toMatch(/"quota.set" in version 1.*Upgrade this server/);
   await expect(raftNode.propose(register('db'))).rejects.toMatchObject({ code: 'PROTOCOL' });

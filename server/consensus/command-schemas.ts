@@ -33,18 +33,17 @@ import { enrolledNode, enrollingHost, joinTokenDraft } from '../../proto/schema/
 import { keyOperation } from '../../proto/schema/rpc/kv.ts';
 import { sessionDraft } from '../../proto/schema/rpc/sessions.ts';
 import { silenceDraft } from '../../proto/schema/rpc/silences.ts';
-import { recordKey } from '../notify/record-schemas.ts';
-import type { Body, CommandBody, CommandKind } from './command.ts';
-import { count } from './table.ts';
-import { savedRecord } from './tables/notify.ts';
-import { serverWarning } from './tables/server-warnings.ts';
+import type { Body, CommandBody, CommandKind } from '../fsm/command.ts';
+import { count } from '../fsm/table.ts';
+import { serverWarning } from '../fsm/tables/server-warnings.ts';
+import { notifyRecord, recordKey } from '../notify/record-schemas.ts';
 
 const flag = z.boolean();
 const number = z.number();
 /** The size limit of a command is reached long before. */
 const list = <Item extends z.ZodType>(item: Item) => z.array(item).max(1_000_000);
-/** The leader combines what several agents have sent. */
-const evidence = boundedJson(1024 * 1024);
+/** The leader combines what several agents have sent. A failure is written without its evidence, and never refused because of it. */
+const evidence = boundedJson(1024 * 1024).catch(null);
 
 const tokenFields = { accessorIds: enrolledNode.shape.accessorIds, datacenter: name };
 const appliedName = { kind: z.enum(appliedKinds), name: boundedCheckId };
@@ -62,15 +61,22 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
   'node.alive': { identity: agentIdentity, incarnation: count },
   'node.failed': { node: name, life: count, evidence, observedMs: unixMs.optional() },
   'node.absence': {
-    ...{ node: name, nodeId: name, state: z.enum(['failed', 'left']) },
-    ...{ goneMs: unixMs, returnedMs: unixMs, evidence },
+    node: name,
+    nodeId: name,
+    state: z.enum(['failed', 'left']),
+    goneMs: unixMs,
+    returnedMs: unixMs,
+    evidence,
   },
   'node.evidence': { node: name, life: count, evidence },
   'node.retire': { node: name, isLeaving: flag, evenIfAlive: flag.optional() },
   journal: { identity: agentIdentity, journalId: name, records: list(journalRecord) },
   sync: {
-    ...{ identity: agentIdentity, journalId: name, revision: count },
-    ...{ services: list(ownService), checks: list(ownCheck) },
+    identity: agentIdentity,
+    journalId: name,
+    revision: count,
+    services: list(ownService),
+    checks: list(ownCheck),
   },
   'events.trim': { firstKept: count },
   'events.skip': { to: count, reason: text },
@@ -94,7 +100,7 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
   'silence.put': { silence: silenceDraft },
   'silence.remove': { id: name },
   'notify.acknowledge': { incident: text, node: name, check: boundedCheckId, by: name },
-  'notify.save': { put: list(savedRecord), remove: list(recordKey) },
+  'notify.save': { put: list(notifyRecord), remove: list(recordKey) },
   'notify.linkKey': { key: name },
   'outage.begin': { ...outage, members: list(name), withinMs: number },
   'outage.end': outage,

@@ -5,7 +5,7 @@ import { ownCheck, ownService } from '../../../proto/schema/catalog.ts';
 import { withLabels } from '../../../proto/schema/check-labels.ts';
 import { parseServiceDefinition } from '../../../proto/schema/definitions/service.ts';
 import { nameLengthMax, tagLengthMax, tagsMax, textLengthMax } from '../../../proto/schema/limits.ts';
-import { commandSchemas } from '../../../server/fsm/command-schemas.ts';
+import { commandSchemas } from '../../../server/consensus/command-schemas.ts';
 import { userMapFields } from '../../../server/fsm/plain-data.ts';
 import { captureState, encodeState, StateBuilder } from '../../../server/fsm/snapshot.ts';
 import { tables } from '../../../server/fsm/state.ts';
@@ -31,6 +31,7 @@ function openParts(schema: z.core.$ZodType, path: string): string[] {
     case 'optional':
     case 'nullable':
     case 'readonly':
+    case 'catch':
       return openParts(def.innerType, path);
     case 'array':
       return [...unlimited, ...openParts(def.element, `${path}.item`)];
