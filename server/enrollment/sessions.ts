@@ -1,4 +1,5 @@
 /** Answers hosts that enroll or rejoin; see `proto/enrollment/exchange.ts`. A caller without a valid token causes no write and no signature. */
+
 import { hashSecret } from '../../proto/acl/secret.ts';
 import {
   type Answer,
@@ -14,6 +15,7 @@ import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
+import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import { enrollmentRequest, rejoinRequest } from '../../proto/schema/rpc/enrollment.ts';
 import { refusalOf } from '../fsm/enrollment-rules.ts';
 import type { Authority } from './authority.ts';
@@ -61,7 +63,7 @@ export class EnrollmentSessions {
       } satisfies Greeting);
       const request = await readMessage(stream);
       timer.cancel();
-      const rejoin = rejoinRequest.safeParse(request).data;
+      const rejoin = parseUntrusted(rejoinRequest, request).data;
       sendMessage(stream, await (rejoin ? this.#rejoin(rejoin, stream) : this.#answer(request, stream)));
       stream.end();
     } catch (error) {
@@ -105,7 +107,7 @@ export class EnrollmentSessions {
 
   async #answer(message: unknown, stream: ByteStream): Promise<Answer> {
     const { authority, logger, keyring } = this.#ports;
-    const request = enrollmentRequest.safeParse(message).data;
+    const request = parseUntrusted(enrollmentRequest, message).data;
     const certificate = stream.certificate?.();
     if (request === undefined || certificate?.isP256 !== true) {
       const message =

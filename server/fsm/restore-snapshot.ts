@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { decode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
+import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import type { Change } from './change.ts';
 import type { StateRecord } from './core-state.ts';
 import { hasDepthAtMost } from './plain-data.ts';
@@ -61,7 +62,7 @@ const head = z.object({
 });
 
 function headProblem(row: unknown, clusterLevel: number): string | null {
-  const { data, error } = head.safeParse(row);
+  const { data, error } = parseUntrusted(head, row);
   if (error !== undefined) return z.prettifyError(error);
   const tooNew = `it needs command level ${data.level}, but the cluster uses level ${clusterLevel}: upgrade all servers first`;
   return formatProblem(data.format) ?? (data.level > clusterLevel ? tooNew : null);
@@ -70,7 +71,7 @@ function headProblem(row: unknown, clusterLevel: number): string | null {
 function rowProblem(kind: string, row: unknown): string | null {
   const known = recordKinds.get(kind);
   if (known === undefined) return `unknown record kind ${JSON.stringify(kind)}`;
-  const { error } = known.definition.schema.safeParse(row);
+  const { error } = parseUntrusted(known.definition.schema, row);
   return error === undefined ? null : z.prettifyError(error);
 }
 

@@ -1,8 +1,10 @@
 /** Decides who is calling. Methods get only the result, never what the other side said about itself. */
+
 import { z } from 'zod';
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { RpcPeer } from '../../proto/rpc.ts';
+import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import type { AgentConnection } from '../host.ts';
 import { consensusOf, type MethodContext } from './methods/context.ts';
 
@@ -102,7 +104,7 @@ export async function verifyAgent(
   };
   if (isVerified()) return agent;
   const answer = await agent.call('agent.token', {}, { timeoutMs: tokenTimeoutMs });
-  shownTokens.set(agent, tokenAnswer.safeParse(answer).data?.secret ?? '');
+  shownTokens.set(agent, parseUntrusted(tokenAnswer, answer).data?.secret ?? '');
   if (!isVerified()) throw new ExpectedError('PERMISSION_DENIED');
   return agent;
 }

@@ -1,8 +1,10 @@
 /** Runs every RPC method in the same order: validate, authorize, forward to the leader, wait for the read barrier, handle. */
+
 import type { z } from 'zod';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { CallMethod, RpcHandlers, RpcPeer, StreamMethod } from '../../proto/rpc.ts';
+import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import { startRead } from '../../proto/slices/scheduler.ts';
 import { type Caller, callerOf } from './caller.ts';
 import { type Method, MethodRequest, type PerRequest } from './method.ts';
@@ -117,7 +119,7 @@ async function openStream(
 
 /** Returns the value without unknown keys. Throws BAD_REQUEST with the first errors, in one line. */
 function validate(schema: z.ZodType, value: unknown): unknown {
-  const parsed = schema.safeParse(value);
+  const parsed = parseUntrusted(schema, value);
   if (parsed.success) return parsed.data;
   const errors = parsed.error.issues
     .slice(0, 5)

@@ -182,8 +182,8 @@ test('invalid commands are rejected before they reach the Raft log', async () =>
     /^body.kind: /,
   );
   await expect(send({ ...register('db'), v: 2 })).rejects.toMatchObject({ code: 'BAD_REQUEST' });
-  const one = register('db', 'x'.repeat(6_000)) as Extract<CatalogCommand, { kind: 'catalog.register' }>;
-  const huge = { ...one, checks: Array(100).fill(one.checks[0]) };
+  const one = register('db') as Extract<CatalogCommand, { kind: 'catalog.register' }>;
+  const huge = { ...one, checks: Array(100).fill({ ...one.checks[0], notes: 'x'.repeat(6_000) }) };
   await expect(send(huge)).rejects.toMatchObject({ code: 'TOO_LARGE' });
 });
 

@@ -1,7 +1,9 @@
 /** Schemas and descriptions of the routes in `apply.ts`. */
+
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { appliedKinds } from '../../../proto/schema/constants.ts';
+import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import { count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
@@ -16,7 +18,7 @@ export type ApiDefinitions = JsonOf<typeof definitions>;
 
 /** Throws BAD_REQUEST. */
 export function parseDefinitions(body: unknown): ApiDefinitions {
-  const { data, error } = definitions.safeParse(body);
+  const { data, error } = parseUntrusted(definitions, body);
   if (data !== undefined) return data;
   const { path, message } = error.issues[0]!;
   throw new ExpectedError('BAD_REQUEST', `Invalid ${path.join('.') || 'body'}: ${message}`);

@@ -1,4 +1,5 @@
 /** Request bodies of the routes in `acl-login.ts`. Loaded with the first request, since the schemas need zod. */
+
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Random } from '../../../proto/host.ts';
@@ -6,6 +7,7 @@ import type { ParamsOf } from '../../../proto/rpc.ts';
 import { authMethodInput, bindTypes, jwtConfig } from '../../../proto/schema/acl.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { duration } from '../../../proto/schema/definitions/fields.ts';
+import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import { error500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { expiryMsMax, expiryMsMin, idOf, ignoredKeys, parse, text, validName } from './acl-bodies.ts';
@@ -66,7 +68,7 @@ export function parseAuthMethod(request: ApiRequest): WireBody<'acl.authMethod.p
 }
 
 function parseConfig(given: Record<string, unknown>) {
-  const { data, error } = jwtConfig.safeParse(given);
+  const { data, error } = parseUntrusted(jwtConfig, given);
   if (data !== undefined) return data;
   const issue = error.issues[0]!;
   const reason =

@@ -1,9 +1,11 @@
 /** Schemas and descriptions of the routes in `catalog-register.ts`. Converts their bodies to commands for the Raft log. */
+
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { type CatalogDefinition, catalogDefinition } from '../../../proto/schema/check-definition.ts';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { mainPort, servicePorts } from '../../../proto/schema/definitions/service-ports.ts';
+import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import { durationFromNanoseconds, formatDuration } from '../../../proto/text/duration.ts';
 import { parseJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
@@ -207,7 +209,7 @@ function definitionOf(given: Readonly<Record<string, unknown>>): CatalogDefiniti
     const value = key !== undefined && durationKeys.includes(key) ? durationText(givenValue) : givenValue;
     return key === undefined || value === null || value === '' || value === '0s' ? [] : [[key, value]];
   });
-  const { data, error } = catalogDefinition.safeParse(Object.fromEntries(entries));
+  const { data, error } = parseUntrusted(catalogDefinition, Object.fromEntries(entries));
   if (error === undefined) return data;
   const { path, message } = error.issues[0]!;
   throw new ExpectedError('BAD_REQUEST', `Request decode failed: Definition.${path.join('.')}: ${message}`);

@@ -4,8 +4,10 @@
  * Consul accepts keys in CamelCase in any case (`TLSSkipVerify`, `tlsskipverify`) and some in snake_case. They become the
  * snake_case keys of the schema, and messages show them as they are in the input.
  */
+
 import type { z } from 'zod';
 import { suggest } from '../../text/suggest.ts';
+import { parseUntrusted } from '../parse-untrusted.ts';
 import { duration } from './fields.ts';
 import { type DefinitionProblem, jsonTypeName, type Path, problem } from './problem.ts';
 
@@ -58,7 +60,7 @@ export function decode<Schema extends z.ZodType>(
   const named = reader.read(schema, value);
   const { problems, faulty } = reader;
   const spelt = (path: Path) => findInInput(schema, value, path).path;
-  const parsed = schema.safeParse(named);
+  const parsed = parseUntrusted(schema, named);
   for (const issue of parsed.error?.issues ?? []) {
     const path = issue.path as Path;
     problems.push(fromIssue(issue, findInInput(schema, value, path), valueAt(named, path)));
@@ -76,7 +78,7 @@ export function decode<Schema extends z.ZodType>(
     }
   }
   return {
-    raw: parsed.success ? parsed.data : schema.safeParse(named).data,
+    raw: parsed.success ? parsed.data : parseUntrusted(schema, named).data,
     problems,
     spelt,
     isFaulty: (path) => faulty.size > 0 && faulty.has(JSON.stringify(spelt(path))),

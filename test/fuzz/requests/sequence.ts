@@ -254,7 +254,10 @@ class Sequence {
 
   /** Lets notifications, sessions and cron jobs become due. */
   async #letTimePass(): Promise<void> {
-    if (this.#fault === null) await this.#cluster.settle(this.#random.pick([2_000, 2_000, 15_000, 70_000]));
+    if (this.#fault === null)
+      await this.#cluster.settle(
+        this.#random.pick([1_000, 1_000, 2_000, 2_000, 2_000, 12_000, 12_000, 70_000]),
+      );
   }
 
   async #examine(): Promise<void> {
