@@ -184,7 +184,8 @@ export function checkCommand(body: CommandBody): CommandBody | ExpectedError {
   const { kind } = body;
   if (!compiled.has(kind)) compiled.set(kind, z.compile(commandSchemas.get(kind)!));
   const { data, error } = compiled.get(kind)!.safeParse(body);
-  if (error === undefined) return data as CommandBody;
+  // Parsing reorders keys, and the next leader must repeat a notification with the same bytes. No caller writes these records.
+  if (error === undefined) return kind === 'notify.save' ? body : (data as CommandBody);
   const { path, message } = error.issues[0]!;
   return new ExpectedError(
     'BAD_REQUEST',

@@ -46,7 +46,7 @@ function oddValue(random: SeededRandom): unknown {
     () => random.pick(oddNumbers),
     () => random.pick([null, true, false, [], {}]),
     () => ({ [random.pick(oddKeys)]: random.pick([1, 'a', null]) }),
-    () => nested(random.pick([20, 1_350])),
+    () => nested(random.pick([20, 1_350, 1_700, 2_200, 3_000])),
   ])();
 }
 

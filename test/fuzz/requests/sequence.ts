@@ -238,7 +238,7 @@ class Sequence {
     this.#last = request;
     await this.#send(request);
     // Clients repeat requests, and then the state machine compares the new row with the stored one.
-    if (random.chance(0.2)) await this.#send(request);
+    if (this.#accepted.has(kind) && random.chance(0.6)) await this.#send(request);
     if (this.#accepted.has(kind)) this.#totals.committed.add(kind);
   }
 
