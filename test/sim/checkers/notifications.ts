@@ -2,7 +2,7 @@
  * What receivers of notifications must see: each problem of the event log once and in order, with its end. The same notification may
  * arrive twice only if the sender did not get the answer or was replaced.
  */
-import { isDeepStrictEqual } from 'node:util';
+import { isSameData } from '../../../server/fsm/plain-data.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Alert, Notification } from '../../../server/notify/notification.ts';
 import type { Violations } from './violations.ts';
@@ -50,7 +50,7 @@ export class NotificationsChecker {
         () => `${where()} again from the same leader`,
       );
       this.#check(
-        isDeepStrictEqual(before.notification, notification),
+        isSameData(before.notification, notification),
         () => `${where()} again with another content`,
       );
       return answered;
