@@ -2,8 +2,9 @@
  * What receivers of notifications must see: each problem of the event log once and in order, with its end. The same notification may
  * arrive twice only if the sender did not get the answer or was replaced.
  */
-import { isSameData } from '../../../server/fsm/plain-data.ts';
+
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { isSameData } from '../../../server/fsm/plain-data.ts';
 import type { Alert, Notification } from '../../../server/notify/notification.ts';
 import type { Violations } from './violations.ts';
 
