@@ -22,6 +22,7 @@ import type { RaftStatus, Ready, SoftState, Write } from '../raft/ready.ts';
 import type { IndexNotifier } from '../reads/index-notifier.ts';
 import type { RaftLogStore } from '../storage/raft-log-store.ts';
 import { AppendCoalescer } from './append-coalescer.ts';
+import { checkCommand } from './command-schemas.ts';
 import { PendingWrites } from './pending-writes.ts';
 import { ProposalQueue } from './proposal-queue.ts';
 import { ReadBarrier } from './read-barrier.ts';
@@ -195,7 +196,7 @@ export class RaftNode {
 
   /**
    * Resolves with the result when the command has been applied here. Rejects with the error of the state machine, or with
-   * NOT_LEADER, BUSY (queue full, or a server is too old for the command), TOO_LARGE, CANNOT_WRITE (not written) or
+   * BAD_REQUEST (see `checkCommand`), NOT_LEADER, BUSY (queue full, or a server is too old for the command), TOO_LARGE, CANNOT_WRITE (not written) or
    * OUTCOME_UNKNOWN.
    */
   propose<Body extends CommandBody>(
@@ -207,10 +208,12 @@ export class RaftNode {
     if (!this.isLeader) return Promise.reject(this.#notLeader());
     const { level, silences } = this.#ports.fsm.state;
     if (levelOf(body.kind) > level) return Promise.reject(tooNew(body.kind, level));
+    const checked = checkCommand(body);
+    if (checked instanceof ExpectedError) return Promise.reject(checked);
     const timeMs = this.#ports.clock.wallMs();
     const recurringSilences = this.#recurringSilences.at(silences, timeMs);
-    const command: Command = {
-      body,
+    const command = {
+      body: checked,
       idempotencyKey,
       timeMs,
       elapsedMs: this.#elapsed.ms,

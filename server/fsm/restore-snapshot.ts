@@ -1,9 +1,12 @@
 /** Validates a snapshot that an operator restores, and merges it into all tables. `tables/restore.ts` collects its pieces. */
+
 import { z } from 'zod';
 import { decode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
+import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import type { Change } from './change.ts';
 import type { StateRecord } from './core-state.ts';
+import { hasDepthAtMost } from './plain-data.ts';
 import { formatProblem, recordKinds } from './snapshot.ts';
 import { type State, tables } from './state.ts';
 import { count } from './table.ts';
@@ -38,11 +41,16 @@ export function recordsIn(number: number, bytes: Uint8Array, level: number): Sta
     const [kind, row] = Array.isArray(record) ? record : [];
     if ((kind === 'head') !== (number === 1 && at === 0))
       throw unreadable(number, 'the header must be the first record');
+    if (!hasDepthAtMost(record, recordDepthMax))
+      throw unreadable(number, `a record has more than ${recordDepthMax} levels`);
     const problem = kind === 'head' ? headProblem(row, level) : rowProblem(kind, row);
     if (problem !== null) throw unreadable(number, problem.slice(0, 300));
   }
   return (records as StateRecord[]).filter(isRestored);
 }
+
+/** The schemas of rows ignore unknown keys, and those must not be too deep to compare or to encode. */
+const recordDepthMax = 32;
 
 const head = z.object({
   format: count,
@@ -54,7 +62,7 @@ const head = z.object({
 });
 
 function headProblem(row: unknown, clusterLevel: number): string | null {
-  const { data, error } = head.safeParse(row);
+  const { data, error } = parseUntrusted(head, row);
   if (error !== undefined) return z.prettifyError(error);
   const tooNew = `it needs command level ${data.level}, but the cluster uses level ${clusterLevel}: upgrade all servers first`;
   return formatProblem(data.format) ?? (data.level > clusterLevel ? tooNew : null);
@@ -63,7 +71,7 @@ function headProblem(row: unknown, clusterLevel: number): string | null {
 function rowProblem(kind: string, row: unknown): string | null {
   const known = recordKinds.get(kind);
   if (known === undefined) return `unknown record kind ${JSON.stringify(kind)}`;
-  const { error } = known.definition.schema.safeParse(row);
+  const { error } = parseUntrusted(known.definition.schema, row);
   return error === undefined ? null : z.prettifyError(error);
 }
 

@@ -5,7 +5,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { limitNames } from '../shared-limits.ts';
 import { count, defineTable } from '../table.ts';
 
-const serverWarning = z.object({
+export const serverWarning = z.object({
   kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', ...limitNames]),
   /** Id of the server, name of the receiver, or '' for the whole cluster. Only one warning of a kind is open for it. */
   subject: z.string(),
