@@ -417,7 +417,16 @@ export class Server {
     const isWaiting = () => this.#consensus !== consensus;
     this.#monitor?.alarm.stop();
     const usages = () => this.#transport.usages?.() ?? null;
-    const options = { ...this.#ports, id: this.id, skipped: this.#skipped, notify, consensus, rpc, isWaiting, usages };
+    const options = {
+      ...this.#ports,
+      id: this.id,
+      skipped: this.#skipped,
+      notify,
+      consensus,
+      rpc,
+      isWaiting,
+      usages,
+    };
     this.#monitor = new ServerMonitor(options);
     this.#monitor.alarm.start();
     return this.#monitor;

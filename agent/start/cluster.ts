@@ -1,10 +1,10 @@
 /** Makes this agent a member of the cluster: its node id, gossip and, on a server, Raft. */
 
+import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Handlers } from '../../proto/rpc/client.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { nameConflictAdvice } from '../enrollment/advice.ts';
-import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import { GossipEvents } from '../gossip-events/gossip-events.ts';
 import { GossipThreadMessages } from '../gossip-events/gossip-messages.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';

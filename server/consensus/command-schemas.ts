@@ -176,8 +176,10 @@ const cronPing = z.union([
 /** By command kind. */
 export const commandSchemas: ReadonlyMap<string, z.ZodType> = new Map<string, z.ZodType>([
   ...Object.entries(fields).map(([kind, shape]) => [kind, z.object({ ...head, ...shape })] as const),
-  ...[...aclCommand.options, ...catalogCommand.options].map((each) => [each.shape.kind.value, each] as const),
-  ['catalog.register', catalogCommand.options[0].safeExtend({ limit })],
+  ...[...aclCommand.options, ...catalogCommand.options].map((each) => {
+    const kind = each.shape.kind.value;
+    return [kind, kind === 'catalog.register' ? (each as z.ZodObject).safeExtend({ limit }) : each] as const;
+  }),
   ['cron.ping', cronPing],
 ]);
 

@@ -126,11 +126,11 @@ test('a host that was removed while it runs can neither change the gossip key no
     expect(await intruder.join([`127.0.0.1:${s1.ports.serf}`])).toEqual({ joined: 1, failures: [] });
     await expect.poll(() => web.run('members')).toContain('intruder');
     for (const operation of ['install', 'use', 'list'] as const) {
-      const rep = await intruder.keys(operation, ownKey); console.log(rep, intruder.members().map(m=>m.name+m.state)); const {failures}=rep;
+      const { failures } = await intruder.keys(operation, operation === 'use' ? oldKey : ownKey);
       expect(Object.keys(failures)).toEqual(expect.arrayContaining(['s1', 'web-1']));
     }
     expect(await rotate()).toMatch(/removed: .*web-2/);
-    expect(intruder.ring().keys.map(keyToBase64)).toEqual([ownKey, oldKey]);
+    expect(intruder.ring().keys.map(keyToBase64)).toEqual([oldKey, ownKey]);
   } finally {
     await intruder.stop();
   }
