@@ -25,9 +25,14 @@ export class PipelinedRequests {
       return;
     }
     this.#count += 1;
-    request.once('close', () => {
+    // A request that is answered before its body has ended never closes.
+    const end = () => {
+      request.off('close', end);
+      response.off('finish', end);
       this.#count -= 1;
-    });
+    };
+    request.once('close', end);
+    response.once('finish', end);
     // A read waits for the responses before it, so that a client that takes none has only one in memory. Writes keep their order.
     if (readMethods.has(request.method!)) response.once('socket', () => process.nextTick(handle));
     else handle();

@@ -53,6 +53,11 @@ const readAheadBytes = 64 * 1024;
 /** Up to this size, a body is read even if the token may write nothing, so that the refusal can name the service or node, as in Consul. */
 const smallBodyBytesMax = 16 * 1024;
 
+/** Node.js drops the headers above its limit but still obeys a Content-Length among them, so such a request must be refused. */
+export const headersMax = 100;
+/** For a route that needs no token. The connection may have left the budget with an earlier request, and then nothing counts the body. */
+const publicBodyBytesMax = 32 * 1024;
+
 export class RequestHandler {
   readonly burst = new ConnectionBurst();
   readonly #context: RouteContext;
@@ -98,6 +103,8 @@ export class RequestHandler {
       if (response.socket === null) this.#pipelined.add(request, response, budgeted, handle);
       else handle();
     }
+    // With HTTPS, the budget has closed only the socket below this one.
+    if (budgeted?.isEvicted) socket.destroy();
     if (socket.destroyed) stopParsing(socket);
   }
 
@@ -137,6 +144,7 @@ export class RequestHandler {
     const { methods, param = '' } = this.#router.find(path) ?? {};
     const route = methods?.get(method);
     watchBody(request, response, route?.streams ?? false);
+    if (request.rawHeaders.length > 2 * headersMax) return text(431, `more than ${headersMax} headers`);
     const denied =
       (this.#isPublic ? null : otherSiteReason(request, target, this.#context, route)) ??
       deniedReason(request, path, this.#context.config(), route?.writes) ??
@@ -176,7 +184,8 @@ export class RequestHandler {
     context: RouteContext,
     { request, response, budgeted, expectsContinue }: Exchange,
   ): Promise<ApiResponse<unknown>> {
-    const bytesMax = route.bodyBytesMax ?? bodyBytesMax;
+    const bytesMax =
+      route.bodyBytesMax ?? (route.access === 'anyone' || route.signed ? publicBodyBytesMax : bodyBytesMax);
     const readsBody = !route.streams && !readMethods.has(request.method!);
     if (readsBody) checkAnnouncedBytes(request, bytesMax);
     const run = async () => {

@@ -16,15 +16,13 @@ import type { HttpContext } from './context.ts';
 import { fanOutsByToken } from './events/event-fan-out.ts';
 import { acceptWebSockets } from './events/event-websocket.ts';
 import type { HttpsOptions } from './https.ts';
-import { RequestHandler, type Restrictions } from './request-handler.ts';
+import { headersMax, RequestHandler, type Restrictions } from './request-handler.ts';
 import { rejectRequest } from './response.ts';
 
 const headerBytesMax = 16 * 1024;
 /** File descriptors that remain for checks and files when the HTTP API and server RPC, which may take 40 %, are both at their limits. */
 const reservedFiles = Math.min(1_024, openFilesMax() * 0.2);
 const connectionsMax = Math.min(32_768, Math.floor(openFilesMax() * 0.6 - reservedFiles));
-/** Further headers of a request are ignored. Each takes more memory than its bytes. */
-const headersMax = 100;
 /** For the connections of one listener that have not authenticated. 1,152 of them may come from one address, such as a reverse proxy. */
 const unauthenticatedMax = Math.min(1_536, connectionsMax / 2);
 const unauthenticatedBytesMax = 16 * 1024 * 1024;
@@ -82,7 +80,8 @@ export async function startHttp(
       ? createServer(options)
       : (await import('./https.ts')).createHttpsServer(options, https, budget);
   server.maxConnections = connectionsMax;
-  server.maxHeadersCount = headersMax;
+  // Each header takes more memory than its bytes. One more than the limit shows that a request has too many.
+  server.maxHeadersCount = headersMax + 1;
   limitConnections(server, () => context.config(), report);
   server.prependListener('connection', (socket: Socket) => budget.add(socket));
   const active = new ActiveRequests();

@@ -77,6 +77,10 @@ export class AntiEntropy {
   #comparedAtMs: number | null = null;
   /** The servers have delayed a request since the journal was last empty. */
   #isThrottled = false;
+  /** The revision before the next records, while the catalog lacks it. */
+  #gapBefore: number | null = null;
+  /** Until a comparison succeeds. At the rate limit, sending the whole outputs again would leave nothing for the short ones. */
+  #wasTooLarge = false;
   #stopped = false;
 
   constructor(ports: AntiEntropyPorts) {
@@ -179,13 +183,14 @@ export class AntiEntropy {
 
   async #deliver(records: readonly JournalRecord[]): Promise<void> {
     const { journal, logger } = this.#ports;
+    const before = revisionBefore(records[0]!);
+    if (this.#gapBefore === before) return this.#closeGap(before);
     const { revision, refused } = await this.#sender.send(records);
     if (this.#stopped) return;
     if (refused.length > 0) {
       this.#ports.setAside?.(refused);
       this.#compareDue = true;
     }
-    const before = revisionBefore(records[0]!);
     if (revision > before) {
       // This may be more than was sent, or than was ever written; see `Journal.acknowledge`.
       journal.acknowledge(revision);
@@ -195,13 +200,20 @@ export class AntiEntropy {
       logger.warn(
         `the servers have journal records up to ${revision} and had acknowledged ${before}: sending all services and checks`,
       );
-      // The catalog rejects records with a gap before them. The comparison closes it.
-      if ((await this.#compare(before)) >= before) return;
+      return this.#closeGap(before);
     }
-    throw new ExpectedError(
-      'OUTCOME_UNKNOWN',
-      `the servers did not accept journal records after ${revision}`,
-    );
+    throw notAccepted(revision);
+  }
+
+  /**
+   * The catalog rejects records with a gap before them, and a comparison closes it. After an error only the comparison is repeated:
+   * at the rate limit, the rejected records would each time use up what the node may write.
+   */
+  async #closeGap(before: number): Promise<void> {
+    this.#gapBefore = before;
+    const revision = await this.#compare(before);
+    this.#gapBefore = null;
+    if (revision < before) throw notAccepted(revision);
   }
 
   async #compareDigests(): Promise<void> {
@@ -245,15 +257,22 @@ export class AntiEntropy {
       services: state.ownServices(),
       checks: state.ownChecks(),
     };
-    const { repairs, revision: held } = await rpc.call('journal.compare', rows).catch((error: unknown) => {
-      if (!isExpected(error, 'TOO_LARGE')) throw error;
+    const sendShort = () => {
       // The catalog uses an output only for a check that it lacks or has with another status.
       const checks = rows.checks.map((check) => ({
         ...check,
         output: check.output.slice(0, shortOutputLength),
       }));
       return rpc.call('journal.compare', { ...rows, checks });
-    });
+    };
+    const { repairs, revision: held } = await (this.#wasTooLarge
+      ? sendShort()
+      : rpc.call('journal.compare', rows).catch((error: unknown) => {
+          if (!isExpected(error, 'TOO_LARGE')) throw error;
+          this.#wasTooLarge = true;
+          return sendShort();
+        }));
+    this.#wasTooLarge = false;
     this.#comparedAtMs = clock.wallMs();
     if (repairs > 0) logger.info(`anti-entropy: corrected ${repairs} catalog entries of this node`);
     return held;
@@ -293,4 +312,8 @@ export class AntiEntropy {
       this.#kick();
     });
   }
+}
+
+function notAccepted(revision: number): ExpectedError {
+  return new ExpectedError('OUTCOME_UNKNOWN', `the servers did not accept journal records after ${revision}`);
 }

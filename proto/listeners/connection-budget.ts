@@ -34,8 +34,10 @@ export interface BudgetedConnection {
   queueForTls(received: Buffer, start: () => void): void;
 }
 
-/** About the memory of a TLS connection in OpenSSL and Node.js. A budget of 16 MiB has room for 256. */
+/** About the memory of a TLS connection in OpenSSL and Node.js. A budget of 16 MiB has room for 224. */
 const tlsBytes = 64 * 1024;
+/** The rest of the budget is for the ClientHellos that wait. Otherwise each of them would close a handshake that has just begun. */
+const tlsShare = 7 / 8;
 /** A TLS connection has this time to authenticate before it is closed for one that waits. Otherwise none of a large burst would finish. */
 const tlsGraceMs = 2_000;
 /** A caller sends only its ClientHello, of 2 KiB or so, before it gets an answer. */
@@ -166,7 +168,7 @@ export class ConnectionBudget {
       let next = first(this.#waitingForTls.keys());
       for (const entry of this.#waitingForTls.keys())
         if (entry.source.entries.size <= next.source.entries.size) next = entry;
-      if (this.#bytes + tlsBytes <= this.#limits().bytesMax || this.#withTls.size === 0) {
+      if (this.#hasRoomForTls()) {
         const start = this.#waitingForTls.get(next)!;
         this.#waitingForTls.delete(next);
         this.#withTls.add(next);
@@ -186,6 +188,12 @@ export class ConnectionBudget {
       }
       this.#evictForBytes(oldest);
     }
+  }
+
+  #hasRoomForTls(): boolean {
+    const { bytesMax } = this.#limits();
+    const count = this.#withTls.size;
+    return count === 0 || (this.#bytes + tlsBytes <= bytesMax && count * tlsBytes < bytesMax * tlsShare);
   }
 
   #startTlsHandshakesAfter(delayMs: number): void {

@@ -6,7 +6,7 @@ import { joinNames } from '../../proto/text/join-names.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { GossipMember } from '../gossip-view.ts';
 import { bestEvidence, currentExits, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
-import { saysGone, saysUp, timeOf } from './observation.ts';
+import { isOwnLeave, saysGone, saysUp, timeOf } from './observation.ts';
 
 /** Evidence was received over the network as plain data. */
 export type Json = HealthEvent['Evidence'];
@@ -71,11 +71,9 @@ const catchUpMs = 120_000;
  * A false leave would turn the failure of a host into a shutdown, for which nobody is paged. So the agent must have reported its leave
  * to the leader. Only for a leave before the election is the word of other members enough, because the agent had nobody to tell.
  */
-function isLeaveBelieved(facts: RowFacts, { observer, evidence, fromAgoMs }: Observation): boolean {
-  const { row, leadingMs } = facts;
-  // An observation with evidence comes from a gossip tag, which any member can set.
-  if (!needsOwnAgent(facts) || (observer === row.name && evidence === null)) return true;
-  return leadingMs < catchUpMs && fromAgoMs > leadingMs - newLeaderMs;
+function isLeaveBelieved(facts: RowFacts, leave: Observation): boolean {
+  if (!needsOwnAgent(facts) || isOwnLeave(leave)) return true;
+  return facts.leadingMs < catchUpMs && leave.fromAgoMs > facts.leadingMs - newLeaderMs;
 }
 
 function serversEvidence({ row, verification }: RowFacts): Json {

@@ -39,7 +39,7 @@ export interface Facts extends WatchFacts {
   readonly isExpired: boolean;
   /** It was removed from a cluster with enrollment, and no agent with a token for its name has called since. */
   readonly isRevoked: boolean;
-  /** The node was shut down or reaped, and is not retired. */
+  /** A node with a rollcall agent was shut down or reaped, and is not retired. */
   readonly isExpectedBack: boolean;
   /** This leader has written the evidence of an agent for the current failure. */
   readonly hasEvidence: boolean;

@@ -158,7 +158,7 @@ export class Liveness {
       leadingMs: clock.nowMs() - this.#sinceMs,
       isExpired: row !== undefined && this.#isExpired(row),
       isRevoked: revokedNames.has(node),
-      isExpectedBack: absentNodes.has(node),
+      isExpectedBack: absentNodes.get(node)?.hadJournal === true,
       hasEvidence: this.#withEvidence.has(node),
       hasAccessControl,
       datacenter,

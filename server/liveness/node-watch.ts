@@ -2,11 +2,11 @@
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { Observation } from '../../proto/rpc.ts';
 import type { WatchFacts } from './facts.ts';
-import { aged } from './observation.ts';
+import { aged, isOwnLeave } from './observation.ts';
 import type { Verification } from './verify.ts';
 
 const observersMax = 16;
-/** Observers do not report every change, so what they said is used only for this long. */
+/** Observers do not report every change, so what they said is used only for this long. An agent cannot repeat its own leave, so that is kept. */
 const keptMs = 30_000;
 /** A call of the agent counts for this long. */
 const callMs = 3_000;
@@ -86,7 +86,7 @@ export class NodeWatch {
     const nowMs = this.#clock.nowMs();
     const verifiedAgoMs = nowMs - this.#verifiedMs;
     const reported = [...this.#observations.values()]
-      .filter(({ receivedMs }) => nowMs - receivedMs < keptMs)
+      .filter(({ observation, receivedMs }) => nowMs - receivedMs < keptMs || isOwnLeave(observation))
       .map(({ observation, receivedMs }) => aged(observation, nowMs - receivedMs));
     const ofServers = (this.#verification?.answers ?? []).flatMap(({ server, observation }) =>
       observation === null || server === leader ? [] : [aged(observation, verifiedAgoMs)],

@@ -31,6 +31,11 @@ export function saysUp({ state, untilAgoMs }: Observation): boolean {
   return state === 'alive' || state === 'suspect' || untilAgoMs !== null;
 }
 
+/** An agent reports that it leaves now. An observation with evidence comes from a gossip tag instead, which any member can set. */
+export function isOwnLeave({ node, observer, state, evidence, untilAgoMs }: Observation): boolean {
+  return observer === node && state === 'left' && evidence === null && untilAgoMs === null;
+}
+
 /** An agent reports the time before one of its own starts. */
 export function isSelfReport({ node, observer, untilAgoMs }: Observation): boolean {
   return observer === node && untilAgoMs !== null;

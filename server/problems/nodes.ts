@@ -15,7 +15,10 @@ import { subjectOf } from './subject.ts';
 const absentMax = 10_000;
 
 /** Call it before a node that leaves, or a failed one that is reaped, loses its checks. */
-export function expectBack(change: ProblemChange, { name, settings, state: nodeState }: NodeRow): void {
+export function expectBack(
+  change: ProblemChange,
+  { name, settings, journalId, state: nodeState }: NodeRow,
+): void {
   const { state, catalog } = change;
   const { missingAfterMs = missingAfterDefaultMs } = settings ?? {};
   if (missingAfterMs === null || state.retiringNodes.has(name)) return;
@@ -24,6 +27,7 @@ export function expectBack(change: ProblemChange, { name, settings, state: nodeS
     subject: subjectOf(catalog, name),
     missingElapsedMs: nodeState === 'failed' ? null : state.elapsedMs + missingAfterMs,
     missingAfterMs,
+    hadJournal: journalId !== '',
     services: catalog.servicesOf(name).map((service) => service.name),
     instances: catalog
       .servicesOf(name)

@@ -53,6 +53,8 @@ export const absentNode = z.object({
   /** Null if the node is a problem already. */
   missingElapsedMs: z.number().nullable(),
   missingAfterMs: z.number(),
+  /** Its agent has written a journal, which those of Consul and Serf do not. */
+  hadJournal: z.boolean().optional(),
   /** The service name of each instance that it had. */
   services: names,
   /** Those that were not in maintenance. `subject` is that of the whole service. */

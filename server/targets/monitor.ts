@@ -8,7 +8,7 @@ import { isExpected } from '../../proto/errors.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
-import type { TargetStatus } from '../../proto/schema/rpc/applied.ts';
+import type { TargetResult, TargetStatus } from '../../proto/schema/rpc/applied.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { agentNodes, parsedOrNull } from '../applied/definitions.ts';
@@ -74,6 +74,11 @@ export class TargetMonitor {
         this.#reports.resultOf(node, target, id, revision)?.status === 'refused';
       this.#reports.noteRefusal(target, revision, node, catalog.checksOf(target).some(isRefused));
     }
+  }
+
+  /** Whether the agent has reported this status for the check before. */
+  isRepetition(node: string, { target, check, revision, status }: TargetResult): boolean {
+    return this.#reports.resultOf(node, target, check, revision)?.status === status;
   }
 
   heardOf(node: string): void {

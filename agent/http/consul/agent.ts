@@ -1,5 +1,7 @@
 /** `/v1/agent/…`: the agent itself and its membership in the cluster. */
+
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { sleep } from '../../../proto/notifier.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced, startRead } from '../../../proto/slices/scheduler.ts';
 import { consulVersion } from '../../../proto/version.ts';
@@ -84,7 +86,7 @@ async function leave(_request: ApiRequest, context: RouteContext): Promise<ApiRe
 
 async function forceLeave(
   request: ApiRequest,
-  { membership, rpc, config }: RouteContext,
+  { membership, rpc, config, clock }: RouteContext,
 ): Promise<ApiResponse<{ Revoked: true }>> {
   const name = request.param;
   const state = membership.members().find((member) => member.name === name)?.state;
@@ -94,16 +96,22 @@ async function forceLeave(
     request.has('revoke') || (Boolean(config().enrollment) && ['left', 'failed', undefined].includes(state));
   const isMember = await membership.forceLeave(name, { prune: request.has('prune') });
   const params = { node: name, ...(evenIfAlive && { evenIfAlive }) };
-  const { isRetired, isRevoked } = await rpc
-    .call('node.retire', params, { timeoutMs: 3_000 })
-    .catch((error) => {
+  const retire = () =>
+    rpc.call('node.retire', params, { timeoutMs: 3_000 }).catch((error) => {
       // The next leader learns from gossip that a failed member was removed. With access control it does not believe that.
       if (isExpected(error) && isMember && !hasLeft && request.token === undefined)
         return { isRetired: false, isRevoked: false };
       throw error;
     });
-  if (isRevoked) return json({ Revoked: true });
-  if (isMember || isRetired) return empty();
+  let result = await retire();
+  // With access control nothing else retires the node, so this waits for the catalog to learn of the failure.
+  const awaitsFailure = state === 'failed' && request.token !== undefined;
+  for (let retries = 0; awaitsFailure && !result.isRetired && !result.isRevoked && retries < 4; retries++) {
+    await sleep(clock, 1_000, request.signal);
+    result = await retire();
+  }
+  if (result.isRevoked) return json({ Revoked: true });
+  if (isMember || result.isRetired) return empty();
   throw error500(`agent: No node found with name '${name}'`, 'NOT_FOUND');
 }
 

@@ -7,6 +7,8 @@ import {
   type BuiltInCheck,
   builtInChecks,
   builtInRow,
+  isMaintenanceId,
+  isReservedServiceId,
 } from '../../../proto/schema/built-in-checks.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
@@ -15,7 +17,7 @@ import { dataSize } from '../../catalog/data-size.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck } from './checks.ts';
-import { putService } from './services.ts';
+import { putService, removeService } from './services.ts';
 
 /** The leader puts its limits into each command, so that servers with other settings still compute the same state. */
 export type SizeLimit = Pick<NodeLimits, 'rowsMax' | 'bytesMax'>;
@@ -26,6 +28,8 @@ export const noSizeLimit: SizeLimit = { rowsMax: Infinity, bytesMax: Infinity };
 const shortOutputLength = 200;
 /** The few built-in checks of a node are written even at the limit, if they are no larger than this. */
 const builtInBytesMax = 16 * 1024;
+/** Fleet checks and maintenance may exceed the limits by a tenth, so that a service which fills its node cannot keep them out. */
+const operatorShare = 1.1;
 /** The columns that the state machine adds to a row. Only their size matters here. */
 const serviceColumns = { createIndex: 0, modifyIndex: 0 };
 const checkColumns = { ...serviceColumns, lastChange: '2000-01-01T00:00:00.000Z' };
@@ -98,10 +102,18 @@ export class LimitedRows {
   putCheck(input: CheckInput, meta: EventMeta): boolean {
     const change = this.#change;
     const before = change.catalog.check(input.node, input.id);
+    if (before === undefined && this.#isLeftOut(input.serviceId)) {
+      this.refused += 1;
+      return false;
+    }
     // The catalog keeps the old output while the status stays the same.
     const stored = before?.status === input.status ? { ...input, output: before.output } : input;
     const isBuiltIn = input.id.startsWith(agentPrefix) || input.id === nodeMaintenance;
-    if (this.#fits(checkGrowth(change, stored)) || (isBuiltIn && dataSize(stored) <= builtInBytesMax))
+    const isOfOperator = input.definition.FleetCheck === true || isMaintenanceId(input.id);
+    if (
+      this.#fits(checkGrowth(change, stored), isOfOperator) ||
+      (isBuiltIn && dataSize(stored) <= builtInBytesMax)
+    )
       return putCheck(change, input, meta, 'ofStatus');
     const short = statusOnly(change, input);
     const isOnlyOutput =
@@ -109,11 +121,29 @@ export class LimitedRows {
     if (short !== undefined && isOnlyOutput)
       return putCheck(change, { ...input, output: short.output }, meta, 'ofStatus');
     this.refused += 1;
-    return short !== undefined && putCheck(change, short, meta, 'ofStatus');
+    if (short !== undefined) return putCheck(change, short, meta, 'ofStatus');
+    return this.#removeIfUnchecked(input.serviceId, meta);
   }
 
-  #fits(growth: Growth): boolean {
-    return fits(this.#change, this.#node, growth, this.#limit);
+  #isLeftOut(serviceId: string): boolean {
+    const { catalog } = this.#change;
+    if (serviceId === '' || catalog.service(this.#node, serviceId) !== undefined) return false;
+    return this.refused > 0 || catalog.check(this.#node, builtInChecks.sizeLimit.id) !== undefined;
+  }
+
+  /** A service without any check would count as passing, also while it is down. */
+  #removeIfUnchecked(serviceId: string, meta: EventMeta): boolean {
+    if (serviceId === '' || isReservedServiceId(serviceId)) return false;
+    if (this.#change.catalog.service(this.#node, serviceId) === undefined) return false;
+    for (const check of this.#change.catalog.unsortedChecksOf(this.#node))
+      if (check.serviceId === serviceId) return false;
+    return removeService(this.#change, this.#node, serviceId, { ...meta, Cause: 'limit' });
+  }
+
+  #fits(growth: Growth, isOfOperator = false): boolean {
+    const share = isOfOperator ? operatorShare : 1;
+    const { rowsMax, bytesMax } = this.#limit;
+    return fits(this.#change, this.#node, growth, { rowsMax: rowsMax * share, bytesMax: bytesMax * share });
   }
 }
 

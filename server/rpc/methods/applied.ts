@@ -82,8 +82,11 @@ export const appliedMethods = defineMethods(appliedRpc, {
         )
         .map((result) => (assigned?.has(result.target) ? result : { ...result, output: '' }));
       const changes = results.filter(
-        ({ target, check, status }) =>
-          assigned?.has(target) && state.catalog.check(target, check)?.status !== status,
+        (result) =>
+          assigned?.has(result.target) &&
+          state.catalog.check(result.target, result.check)?.status !== result.status &&
+          // An agent that is in the minority repeats its result with each new output, which causes no event.
+          !monitorOf(request).isRepetition(report.node, result),
       );
       leaderTasksOf(request.context).rateLimits.take(
         { kind: 'targets', node: report.node },

@@ -33,7 +33,7 @@ ports: {status_page: ${ports.status_page}}
 test.each([
   ['status_page', 'GET /unknown', 404],
   ['status_page', 'GET /v1/status/page', 200],
-  ['status_page', 'POST /', 405],
+  ['status_page', 'POST /', 403],
   ['http', 'PUT /v1/unknown', 404],
   ['http', 'PUT /v1/kv/key', 403],
   ['http', 'PUT /v1/snapshot', 403],
@@ -44,6 +44,20 @@ test.each([
     const { received } = await openClient(ports[port], head(request, 'Content-Length: 500000', ...more));
     await expect.poll(received, { interval: 5 }).toMatch(new RegExp(`^HTTP/1.1 ${status} `));
   }
+});
+
+test('a write whose Content-Length follows 100 other headers is refused, and not stored without its body', async () => {
+  const others = Array.from({ length: 120 }, (_, at) => `X-${at}: 1`);
+  const { received } = await openClient(
+    ports.http,
+    `${head('PUT /v1/kv/many', token, ...others, 'Content-Length: 2')}42`,
+  );
+  await expect.poll(received, { interval: 5 }).toMatch(/^HTTP\/1.1 431 /);
+});
+
+test('a login cannot send a large body', async () => {
+  const { received } = await openClient(ports.http, head('POST /v1/acl/login', 'Content-Length: 500000'));
+  await expect.poll(received, { interval: 5 }).toMatch(/^HTTP\/1.1 413 /);
 });
 
 test('an allowed request is invited to send its body', async () => {
@@ -63,11 +77,11 @@ test('a client can finish sending a refused body, and its connection is closed o
 });
 
 test('unfinished bodies without a token share 16 MiB, and those with a token do not count', async () => {
-  const unfinished = (request: string, ...headers: string[]) =>
-    head(request, `Content-Length: ${mebibyte}`, ...headers) + ' '.repeat(mebibyte - 1);
-  const known = await openClients(20, ports.http, unfinished('PUT /v1/catalog/register', token));
-  const unknown = await openClients(20, ports.http, unfinished('POST /v1/acl/login'));
-  await expect.poll(() => countClosed(unknown)).toBeGreaterThanOrEqual(5);
+  const unfinished = (request: string, bytes: number, ...headers: string[]) =>
+    head(request, `Content-Length: ${bytes}`, ...headers) + ' '.repeat(bytes - 1);
+  const known = await openClients(20, ports.http, unfinished('PUT /v1/catalog/register', mebibyte, token));
+  const unknown = await openClients(600, ports.http, unfinished('POST /v1/acl/login', 32 * 1024));
+  await expect.poll(() => countClosed(unknown)).toBeGreaterThanOrEqual(80);
   expect(countClosed(known)).toBe(0);
 });
 
@@ -87,6 +101,11 @@ test('a reverse proxy keeps 700 connections to the status page while another add
 });
 
 test('1,000 watchers keep waiting while their own address floods the port, and the refusals are counted', async () => {
+  const countRefused = async () => {
+    const { text } = await ask('GET', '/v1/agent/metrics?format=prometheus');
+    return Number(/^rollcall_connections_refused_total\{port="http"\} (\d+)$/m.exec(text)![1]);
+  };
+  const refusedBefore = await countRefused();
   const { headers } = await fetch(`http://127.0.0.1:${ports.http}/v1/kv/watched?token=${secret}`);
   const watch = head(`GET /v1/kv/watched?raw&index=${headers.get('x-consul-index')}`, token);
   const watchers = await openClients(1_000, ports.http);
@@ -96,6 +115,5 @@ test('1,000 watchers keep waiting while their own address floods the port, and t
   await expect.poll(() => countClosed(flood)).toBe(100);
   await ask('PUT', '/v1/kv/watched', 42);
   await expect.poll(() => watchers.filter(({ received }) => received().endsWith('42')).length).toBe(1_000);
-  const { text } = await ask('GET', '/v1/agent/metrics?format=prometheus');
-  expect(text).toMatch(/^rollcall_connections_refused_total\{port="http"\} 1\d\d$/m);
+  expect(await countRefused()).toBeGreaterThanOrEqual(refusedBefore + 100);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { AntiEntropy, batchRecordsMax } from '../../../agent/sync/anti-entropy.ts';
-import { ExpectedError } from '../../../proto/errors.ts';
+import { type ErrorCode, ExpectedError } from '../../../proto/errors.ts';
 import type { Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import { compareIntervalMs, scaleFactor } from '../../../proto/sync-interval.ts';
@@ -27,6 +27,8 @@ class Harness {
   appliesNothing = false;
   /** Runs when the server receives a digest. */
   onDigest = () => {};
+  /** The errors with which the server answers the next full comparisons. */
+  refusals: ErrorCode[] = [];
   members = 3;
   records: JournalRecord[] = [];
   lastRevision = 0;
@@ -131,6 +133,7 @@ class Harness {
 
   #compare({ revision }: RpcCalls['journal.compare']['params']) {
     this.sent.push(revision);
+    if (this.refusals.length > 0) throw new ExpectedError(this.refusals.shift()!);
     if (!this.appliesNothing) this.held = Math.max(this.held, revision);
     return { repairs: this.repairs, revision: this.held };
   }
@@ -311,6 +314,21 @@ test('a catalog that lost acknowledged records is corrected before new records a
     expect.stringContaining('the servers have journal records up to 4 and had acknowledged 10'),
   );
   expect(harness.delivered.slice(-2)).toEqual([11, 12]);
+  expect(harness.records).toEqual([]);
+});
+
+test('at the rate limit, only the request that closes a gap is repeated', async () => {
+  const harness = new Harness();
+  harness.sync.start();
+  harness.append(10);
+  await harness.clock.settleFor(0);
+  harness.held = 4;
+  harness.refusals = ['TOO_LARGE', 'RATE_LIMITED', 'TOO_LARGE'];
+  harness.batches.length = 0;
+  harness.append(2);
+  await harness.clock.settleFor(10_000);
+  // Once before the gap is known, and once after it is closed.
+  expect(harness.batches).toEqual([2, 2]);
   expect(harness.records).toEqual([]);
 });
 

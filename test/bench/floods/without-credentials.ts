@@ -60,10 +60,10 @@ function gossipStream(bytes: number, missing: number) {
 }
 
 /** A request whose body of 1 MiB lacks the last byte. */
-function unfinishedBody(request: string) {
+function unfinishedBody(request: string, bytes = mebibyte) {
   return (socket: Socket) => {
-    socket.resume().write(`${request} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${mebibyte}\r\n\r\n`);
-    socket.write(filler.subarray(0, mebibyte - 1));
+    socket.resume().write(`${request} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${bytes}\r\n\r\n`);
+    socket.write(filler.subarray(0, bytes - 1));
   };
 }
 
@@ -121,7 +121,12 @@ export const floodsWithoutCredentials: Readonly<Record<string, Flood>> = {
   'status-headers': connections('server', ports.statusPage, many, unfinishedHeaders),
   'status-pipelined': connections('server', ports.statusPage, { count: 50 }, requests('/', 5_000)),
   'api-bodies': connections('server', ports.http, { count: 600 }, unfinishedBody('PUT /v1/catalog/register')),
-  'api-logins': connections('server', ports.http, { count: 600 }, unfinishedBody('POST /v1/acl/login')),
+  'api-logins': connections(
+    'server',
+    ports.http,
+    { count: 600 },
+    unfinishedBody('POST /v1/acl/login', 32 * 1024),
+  ),
   'cron-bodies': connections('server', ports.http, { count: 600 }, unfinishedBody('POST /v1/ping/unknown')),
   'read-only-watchers': connections(
     'server',

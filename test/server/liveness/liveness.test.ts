@@ -567,3 +567,25 @@ test('with access control, a member that answers pings for a failed node, or tak
   await clock.settleFor(70_000);
   expect(harness.newEvents()).toEqual([expect.stringContaining('node.reaped')]);
 });
+
+test('with access control, the leave that an agent has reported counts also when the servers verify it much later', async () => {
+  leadWithAccessControl();
+  await clock.settleFor(10_000);
+  results['web-1'] = ['timeout', 'down', 'down'];
+  report({ node: 'web-1', state: 'left', observer: 'web-1' });
+  gossip.setMember('web-1', { state: 'left', sinceMs: clock.wallMs() });
+  await clock.settleFor(45_000);
+  results['web-1'] = ['timeout', 'timeout', 'timeout'];
+  await clock.settleFor(10_000);
+  expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('left');
+});
+
+test('with access control, an agent of Consul joins again after its node was reaped', async () => {
+  harness.alive('web-1');
+  harness.failed('web-1');
+  harness.commit({ kind: 'node.reap', v: 1, node: 'web-1', life: 1 });
+  gossip.setMember('web-1');
+  lead({ hasAccessControl: true });
+  await clock.settleFor(1_000);
+  expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('alive');
+});
