@@ -54,8 +54,10 @@ export class AwaitedAgents {
 /** For example 40 s with `interval: 5s` and `timeout: 10s`, and 3 hours and 10 s with `interval: 1h`. */
 function waitLimitMs(definition: CheckDefinition | undefined, wallMs: number): number {
   if (definition === undefined) return restartMs;
-  const runs = Math.max(runsMin, definition.failuresBeforeCritical, definition.successBeforePassing);
-  return Math.max(restartMs, timeOfRunsMs(definition, runs, wallMs)) + definition.timeoutMs;
+  // Each run that a threshold needs may last until its timeout, and the next one starts only after it.
+  const needed = Math.max(1, definition.failuresBeforeCritical, definition.successBeforePassing);
+  const runsMs = timeOfRunsMs(definition, Math.max(runsMin, needed), wallMs);
+  return Math.max(restartMs, runsMs) + needed * definition.timeoutMs;
 }
 
 function timeOfRunsMs(definition: CheckDefinition, runs: number, wallMs: number): number {

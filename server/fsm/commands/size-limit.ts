@@ -28,8 +28,11 @@ export const noSizeLimit: SizeLimit = { rowsMax: Infinity, bytesMax: Infinity };
 const shortOutputLength = 200;
 /** The few built-in checks of a node are written even at the limit, if they are no larger than this. */
 const builtInBytesMax = 16 * 1024;
-/** Fleet checks and maintenance may exceed the limits by a tenth, so that a service which fills its node cannot keep them out. */
-const operatorShare = 1.1;
+/**
+ * Some checks may exceed the limits: maintenance and the first check of a service by 5 %, so that discovery stays true on a full node,
+ * and fleet checks by 10 %, so that no service can keep them out.
+ */
+const shares = { usual: 1, discovery: 1.05, fleet: 1.1 };
 /** The columns that the state machine adds to a row. Only their size matters here. */
 const serviceColumns = { createIndex: 0, modifyIndex: 0 };
 const checkColumns = { ...serviceColumns, lastChange: '2000-01-01T00:00:00.000Z' };
@@ -109,11 +112,9 @@ export class LimitedRows {
     // The catalog keeps the old output while the status stays the same.
     const stored = before?.status === input.status ? { ...input, output: before.output } : input;
     const isBuiltIn = input.id.startsWith(agentPrefix) || input.id === nodeMaintenance;
-    const isOfOperator = input.definition.FleetCheck === true || isMaintenanceId(input.id);
-    if (
-      this.#fits(checkGrowth(change, stored), isOfOperator) ||
-      (isBuiltIn && dataSize(stored) <= builtInBytesMax)
-    )
+    const growth = checkGrowth(change, stored);
+    const isFitting = this.#fits(growth) || this.#fits(growth, this.#shareOf(input));
+    if (isFitting || (isBuiltIn && dataSize(stored) <= builtInBytesMax))
       return putCheck(change, input, meta, 'ofStatus');
     const short = statusOnly(change, input);
     const isOnlyOutput =
@@ -122,7 +123,16 @@ export class LimitedRows {
       return putCheck(change, { ...input, output: short.output }, meta, 'ofStatus');
     this.refused += 1;
     if (short !== undefined) return putCheck(change, short, meta, 'ofStatus');
-    return this.#removeIfUnchecked(input.serviceId, meta);
+    // A service without any check would count as passing, also while it is down.
+    const { node, serviceId } = input;
+    return (
+      this.#isUnchecked(serviceId) && removeService(change, node, serviceId, { ...meta, Cause: 'limit' })
+    );
+  }
+
+  #shareOf({ id, serviceId, definition }: CheckInput): number {
+    if (definition.FleetCheck === true) return shares.fleet;
+    return isMaintenanceId(id) || this.#isUnchecked(serviceId) ? shares.discovery : shares.usual;
   }
 
   #isLeftOut(serviceId: string): boolean {
@@ -131,17 +141,15 @@ export class LimitedRows {
     return this.refused > 0 || catalog.check(this.#node, builtInChecks.sizeLimit.id) !== undefined;
   }
 
-  /** A service without any check would count as passing, also while it is down. */
-  #removeIfUnchecked(serviceId: string, meta: EventMeta): boolean {
-    if (serviceId === '' || isReservedServiceId(serviceId)) return false;
-    if (this.#change.catalog.service(this.#node, serviceId) === undefined) return false;
-    for (const check of this.#change.catalog.unsortedChecksOf(this.#node))
-      if (check.serviceId === serviceId) return false;
-    return removeService(this.#change, this.#node, serviceId, { ...meta, Cause: 'limit' });
+  /** Whether the catalog has this service, and no check for it. */
+  #isUnchecked(serviceId: string): boolean {
+    const { catalog } = this.#change;
+    if (isReservedServiceId(serviceId) || catalog.service(this.#node, serviceId) === undefined) return false;
+    for (const check of catalog.unsortedChecksOf(this.#node)) if (check.serviceId === serviceId) return false;
+    return true;
   }
 
-  #fits(growth: Growth, isOfOperator = false): boolean {
-    const share = isOfOperator ? operatorShare : 1;
+  #fits(growth: Growth, share = shares.usual): boolean {
     const { rowsMax, bytesMax } = this.#limit;
     return fits(this.#change, this.#node, growth, { rowsMax: rowsMax * share, bytesMax: bytesMax * share });
   }

@@ -76,11 +76,13 @@ test('at the limit of rows, no service is left without a check, and fleet checks
   );
   checks.push(checkOf('disk', { definition: { FleetCheck: true } }));
   const head = { kind: 'sync', v: 1, identity: identityOf('web-1'), journalId: 'j', revision: 0 } as const;
-  harness.commit({ ...head, services, checks, limit: { rowsMax: 100, bytesMax: 10_000_000 } });
+  const limit = { rowsMax: 100, bytesMax: 10_000_000 };
+  harness.commit({ ...head, services, checks, limit });
   const { catalog } = harness.fsm.state;
   const checked = new Set(catalog.checksOf('web-1').map(({ serviceId }) => serviceId));
   checked.delete('');
   expect(checked.size).toBeGreaterThan(20);
   expect(new Set(catalog.servicesOf('web-1').map(({ id }) => id))).toEqual(checked);
   expect(catalog.check('web-1', 'disk')).toBeDefined();
+  expect(harness.commit({ ...head, services, checks, limit })).toMatchObject({ repairs: 0 });
 });
