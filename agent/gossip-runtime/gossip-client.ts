@@ -4,10 +4,10 @@
  */
 import { Worker } from 'node:worker_threads';
 import { ExpectedError } from '../../proto/errors.ts';
+import type { KeyReport, KeyringOperation } from '../../proto/gossip/keyring-operations.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
-import type { KeyReport, KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import type {
   JoinResult,
   Member,

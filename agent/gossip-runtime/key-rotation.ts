@@ -9,9 +9,9 @@
  */
 import { type ErrorCode, ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { keyFromBase64, keyToBase64 } from '../../proto/gossip/encryption.ts';
+import type { KeyReport, KeyringOperation } from '../../proto/gossip/keyring-operations.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { KeyReport, KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Member } from '../gossip/membership.ts';
 import type { StoredValue } from '../local/registrations.ts';

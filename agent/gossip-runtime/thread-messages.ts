@@ -1,9 +1,9 @@
 /** Messages between the main thread and the gossip thread. They are plain data, because threads can only exchange copies. */
 import { type ErrorCode, ExpectedError, errorCodes } from '../../proto/errors.ts';
+import type { KeyReport, KeyringOperation } from '../../proto/gossip/keyring-operations.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
-import type { KeyReport, KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import type { GossipConfig, GossipProfileName } from '../gossip/config.ts';
 import type { GossipEvent } from '../gossip/gossip-event.ts';
 import type {

@@ -4,7 +4,7 @@
  */
 import { ExpectedError } from '../../proto/errors.ts';
 import { isKey } from '../../proto/gossip/encryption.ts';
-import { gossipKeysMax, type KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
+import { gossipKeysMax, type KeyringOperation } from '../../proto/gossip/keyring-operations.ts';
 import { sameBytes } from './members/addresses.ts';
 
 export class Keyring {

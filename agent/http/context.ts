@@ -1,8 +1,8 @@
 /** Everything that the HTTP API needs from its agent. Tests replace any part of it. */
 
+import type { KeyReport, KeyringOperation } from '../../proto/gossip/keyring-operations.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
-import type { KeyReport, KeyringOperation } from '../../proto/schema/rpc/keyring.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
 import type { AgentConfig } from '../config/agent-config.ts';

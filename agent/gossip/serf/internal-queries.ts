@@ -1,10 +1,10 @@
 /** Responds to the queries that Serf uses internally: name conflicts and key operations. */
 import { isExpected } from '../../../proto/errors.ts';
 import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
+import { type KeyringOperation, keyringOperations } from '../../../proto/gossip/keyring-operations.ts';
 import { decodeText } from '../../../proto/gossip/lossless-text.ts';
 import type { ConflictMember, SerfKeyResponse, SerfQuery } from '../../../proto/gossip/messages.ts';
 import { decodeSerf, encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
-import { type KeyringOperation, keyringOperations } from '../../../proto/schema/rpc/keyring.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { RespondToQuery } from '../gossip-event.ts';
 import { statusCode } from './member-list.ts';

@@ -1,6 +1,7 @@
 /** Runs a key operation on all members by a query (Serf: `keymanager.go`) and collects their responses. */
+
+import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
 import { decodeSerf, encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
-import type { KeyReport, KeyringOperation } from '../../../proto/schema/rpc/keyring.ts';
 import type { Members } from '../members/member-table.ts';
 import { keyQueryName } from './internal-queries.ts';
 import type { Serf } from './serf.ts';

@@ -3,7 +3,7 @@
  * with all necessary operations.
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import type { KeyReport, KeyringOperation } from '../../../proto/schema/rpc/keyring.ts';
+import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
 import type { RotationStatus } from '../../gossip-runtime/key-rotation.ts';
 import { parseJsonBody } from '../body.ts';
 import { multiError } from '../consul-errors.ts';

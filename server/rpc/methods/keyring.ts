@@ -4,8 +4,9 @@
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { keyFromBase64 } from '../../../proto/gossip/encryption.ts';
+import type { KeyReport } from '../../../proto/gossip/keyring-operations.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
-import { type KeyReport, keyringAnswer, keyringRpc } from '../../../proto/schema/rpc/keyring.ts';
+import { keyringAnswer, keyringRpc } from '../../../proto/schema/rpc/keyring.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 import { askAgent, askConnectedAgent } from './agents.ts';
 

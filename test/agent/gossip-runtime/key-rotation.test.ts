@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { KeyRotation, nextStep, type SavedRotation } from '../../../agent/gossip-runtime/key-rotation.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { KeyReport, KeyringOperation } from '../../../proto/schema/rpc/keyring.ts';
+import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { KeyReport } from '../../../../proto/schema/rpc/keyring.ts';
+import type { KeyReport } from '../../../../proto/gossip/keyring-operations.ts';
 import { GossipCluster } from '../../../sim/gossip/cluster.ts';
 
 const key = new Uint8Array(16).fill(1);

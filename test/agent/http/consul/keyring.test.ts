@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { HttpContext } from '../../../../agent/http/context.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
-import type { KeyReport } from '../../../../proto/schema/rpc/keyring.ts';
+import type { KeyReport } from '../../../../proto/gossip/keyring-operations.ts';
 import { recordedExchanges, shapeOf, startApi, type TestApi, type TestResponse } from '../harness.ts';
 
 const recorded = recordedExchanges('keyring');
