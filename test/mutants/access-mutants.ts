@@ -220,7 +220,7 @@ const routes: readonly Mutant[] = [
     bug: 'a handler runs without the permission that its route names',
     test: 'test/agent/http/access/authorize.test.ts',
     file: 'agent/http/request-handler.ts',
-    from: 'authorize(needed, request, context);',
+    from: 'authorize(route.access, apiRequest, context);',
     to: '',
   },
 ];
