@@ -7,8 +7,9 @@ import { hostsToWarn, warningText } from './reachability-rules.ts';
 import { askServers } from './verify.ts';
 
 const intervalMs = 2_000;
-/** Pings must fail for this long. */
+/** Pings must fail for this long, and this often: two lost pings that are 10 s apart do not show that the path was broken in between. */
 const lastingMs = 9_000;
+const failuresMin = 3;
 /** Agents repeat their reports every 5 s while their pings fail. */
 const expiryMs = 13_000;
 /** A new leader keeps the warnings for this long, until it has the reports. */
@@ -23,6 +24,7 @@ interface BrokenPath {
   /** Monotonic milliseconds of the first and the last failed ping. */
   readonly firstMs: number;
   lastMs: number;
+  failures: number;
 }
 
 export class Reachability {
@@ -52,9 +54,11 @@ export class Reachability {
     const key = this.#keyOf(pair);
     const path = this.#paths.get(key);
     if (path !== undefined) {
-      if (isRunning || isLasting(path)) path.lastMs = nowMs;
+      if (!isRunning && !isLasting(path)) return;
+      path.lastMs = nowMs;
+      path.failures += 1;
     } else if (isRunning && this.#paths.size < pathsMax)
-      this.#paths.set(key, { pair, firstMs: nowMs, lastMs: nowMs });
+      this.#paths.set(key, { pair, firstMs: nowMs, lastMs: nowMs, failures: 1 });
   }
 
   noteSuccess(observer: string, node: string): void {
@@ -141,6 +145,6 @@ export class Reachability {
   }
 }
 
-function isLasting({ firstMs, lastMs }: BrokenPath): boolean {
-  return lastMs - firstMs >= lastingMs;
+function isLasting({ firstMs, lastMs, failures }: BrokenPath): boolean {
+  return lastMs - firstMs >= lastingMs && failures >= failuresMin;
 }
