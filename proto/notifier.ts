@@ -7,20 +7,20 @@ import type { LightAbortSignal } from './light-abort.ts';
 export async function sleep(
   clock: Clock,
   delayMs: number,
-  signal: LightAbortSignal,
+  signal?: LightAbortSignal,
   subscribe: (wake: () => void) => () => void = () => () => {},
 ): Promise<void> {
-  if (signal.aborted) return;
+  if (signal?.aborted) return;
   await new Promise<void>((resolve) => {
     const wake = () => {
       unsubscribe();
       timer.cancel();
-      signal.removeEventListener('abort', wake);
+      signal?.removeEventListener('abort', wake);
       resolve();
     };
     const unsubscribe = subscribe(wake);
     const timer = clock.after(delayMs, wake);
-    signal.addEventListener('abort', wake, { once: true });
+    signal?.addEventListener('abort', wake, { once: true });
   });
 }
 

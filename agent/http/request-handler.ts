@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
 import type { BudgetedConnection, ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
+import { sleep } from '../../proto/notifier.ts';
 import { answerChallenge } from './access/agent-proof.ts';
 import {
   authenticate,
@@ -57,6 +58,9 @@ const smallBodyBytesMax = 16 * 1024;
 export const headersMax = 100;
 /** For a route that needs no token. The connection may have left the budget with an earlier request, and then nothing counts the body. */
 const publicBodyBytesMax = 32 * 1024;
+
+/** The delay of a refusal for a rate limit. A client that ignores `Retry-After` then repeats its request only four times a second. */
+const rateLimitedDelayMs = 250;
 
 export class RequestHandler {
   readonly burst = new ConnectionBurst();
@@ -117,7 +121,8 @@ export class RequestHandler {
     const send = (result: ApiResponse<unknown>) =>
       sendResponse(request, response, result, this.#headers, target.query.has('pretty'), this.#context.clock);
     try {
-      const result = await this.#run(target, exchange).catch((error: unknown) => {
+      const result = await this.#run(target, exchange).catch(async (error: unknown) => {
+        if (isExpected(error, 'RATE_LIMITED')) await sleep(this.#context.clock, rateLimitedDelayMs);
         if (isExpected(error)) return errorResponse(error);
         this.#context.onBug(error, target.rawPath);
         return text(500, 'internal error');

@@ -7,6 +7,7 @@
  * reconnecting, by calling another server or by starting a new journal. A new leader begins with full buckets.
  */
 import { ExpectedError } from '../../proto/errors.ts';
+import { sleep } from '../../proto/notifier.ts';
 import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
 import type { NodeLimits } from '../../proto/schema/node-limits.ts';
 import { every } from '../../proto/tasks.ts';
@@ -38,6 +39,13 @@ const writeBytesMin = 1024;
 /** A cron job has a hundredth of the rates of a node, and may use those of five minutes at once: 60 events by default. */
 const cronShare = 0.01;
 const cronBurstSeconds = 300;
+/**
+ * The speed at which a writer may use what it has saved up, per second. At full speed, one host would keep the leader so busy that the
+ * events of other hosts are late. For example, 2,000 failed checks with short outputs are written within half a second.
+ */
+const topSpeed: Cost = { events: 4_000, bytes: 2 * 1024 * 1024 };
+/** A writer may be this far ahead of `topSpeed` without waiting, so that small writes never wait. */
+const headStartMs = 100;
 /** The warning ends after this time without a refused write. */
 const quietMs = 60_000;
 const tickMs = 1_000;
@@ -46,6 +54,8 @@ interface Account {
   readonly writer: Writer;
   readonly balance: Record<keyof Cost, number>;
   updatedMs: number;
+  /** When the past writes would have ended at `topSpeed`. */
+  busyUntilMs: number;
   /** A token may write to many nodes. Only the node of its first refused write gets the warning. */
   warning: { readonly output: string; readonly node: string; untilMs: number } | null;
 }
@@ -93,21 +103,30 @@ export class RateLimits {
 
   /**
    * Runs `write` if the writer can pay for it, and otherwise rejects as `take`. The estimated cost is taken first, so that parallel
-   * writes cannot pass together. Afterwards it is corrected to the real number of events.
+   * writes cannot pass together. Afterwards it is corrected to the real number of events. After large writes of the same writer,
+   * `write` is delayed: by 0.4 s after 1 MiB, for example.
    */
   async write<Result extends { readonly eventCount?: number }>(
     writer: Writer,
     estimate: Cost,
     write: () => Promise<Result>,
   ): Promise<Result> {
+    const { clock } = this.#leader;
     this.take(writer, estimate);
+    const waitMs = this.#account(writer).busyUntilMs - headStartMs - clock.nowMs();
     let events = 0;
     try {
+      if (waitMs > 0) await sleep(clock, waitMs);
       const result = await write();
       events = result.eventCount ?? 0;
       return result;
     } finally {
-      this.#account(writer).balance.events += estimate.events - events;
+      const account = this.#account(writer);
+      const { rate } = this.#allowance(writer);
+      const used = { events, bytes: estimate.bytes };
+      const seconds = Math.max(...units.map((unit) => used[unit] / Math.max(topSpeed[unit], rate[unit])));
+      account.balance.events += estimate.events - events;
+      account.busyUntilMs = Math.max(account.busyUntilMs, account.updatedMs) + seconds * 1_000;
     }
   }
 
@@ -140,6 +159,7 @@ export class RateLimits {
       writer,
       balance: { ...burst },
       updatedMs: nowMs,
+      busyUntilMs: nowMs,
       warning: null,
     };
     const seconds = (nowMs - account.updatedMs) / 1_000;

@@ -37,9 +37,12 @@ export const journalMethods = defineMethods(journalRpc, {
       if (dataSize(params.records) > deliveryBytesMax)
         throw new ExpectedError('TOO_LARGE', `journal records have more than ${deliveryBytesMax} bytes`);
       await leaderTasksOf(context).liveness().ensureNode(params.identity);
-      const { sentAtMs: _, ...body } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
-      const command = { kind: 'journal', v: 1, ...body, limit: leaderTasksOf(context).sizeLimit } as const;
-      const { revision } = await proposeForAgent(request, command, body.records.length);
+      const { sizeLimit } = leaderTasksOf(context);
+      const current = () => {
+        const { sentAtMs: _, ...body } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
+        return { kind: 'journal', v: 1, ...body, limit: sizeLimit } as const;
+      };
+      const { revision } = await proposeForAgent(request, current, params.records.length);
       if (revision >= (params.records[0]?.revision ?? 0)) synced(context, params.identity);
       return { revision };
     },
@@ -80,7 +83,7 @@ export const journalMethods = defineMethods(journalRpc, {
         params.services.length +
         params.checks.length +
         consensus.fsm.state.catalog.sizeOf(identity.node).rows;
-      const { repairs, revision } = await proposeForAgent(request, command, rows);
+      const { repairs, revision } = await proposeForAgent(request, () => command, rows);
       synced(context, identity);
       return { repairs, revision };
     },
@@ -90,11 +93,12 @@ export const journalMethods = defineMethods(journalRpc, {
 /** An agent that has to wait does reach the servers, so it must not get the warning `_agent_sync` as well. */
 async function proposeForAgent<Body extends Extract<CommandBody, { kind: 'journal' | 'sync' }>>(
   request: MethodRequest,
-  command: Body,
+  current: () => Body,
   events: number,
 ) {
+  const command = current();
   try {
-    return await proposeForNode(request, command.identity.node, command, events);
+    return await proposeForNode(request, command.identity.node, command, events, current);
   } catch (error) {
     if (isExpected(error, 'RATE_LIMITED')) synced(request.context, command.identity);
     throw error;

@@ -1,4 +1,5 @@
 /** Turns a valid request into a nearly valid or hostile one. It knows nothing about the meaning of any field. */
+import { hasDepthAtMost } from '../../../server/fsm/plain-data.ts';
 import type { SeededRandom } from '../../sim/machine/random.ts';
 
 type Container = Record<string, unknown>;
@@ -57,7 +58,9 @@ function replacement(random: SeededRandom, value: unknown): unknown {
   if (typeof value === 'boolean') return !value;
   if (typeof value === 'string')
     return random.chance(0.8) ? random.pick(oddTexts) : 'x'.repeat(random.pick(lengths));
-  if (Array.isArray(value) && value.length > 0) return Array(random.pick([0, 2, 300])).fill(value[0]);
+  // Copies of a deeply nested value would add up to hundreds of megabytes, which no connection accepts.
+  if (Array.isArray(value) && value.length > 0 && hasDepthAtMost(value, 30))
+    return Array(random.pick([0, 2, 300])).fill(value[0]);
   return isContainer(value) ? { ...value, [random.pick(oddKeys)]: oddValue(random) } : oddValue(random);
 }
 

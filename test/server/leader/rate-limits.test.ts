@@ -107,6 +107,20 @@ test.each(Object.keys(floods))(
   },
 );
 
+test('after large writes a host waits for its next write, and another host does not', async () => {
+  const { cluster, deliver, done } = await start({});
+  const large = range(250).map((at) => checkOf(`c${at}`, { output: 'x'.repeat(4_000) }));
+  const finished: string[] = [];
+  await done(deliver('web', putAll(large), 'first'));
+  const writes = ['web', 'db'].map((node) =>
+    deliver(node, putAll(tenChecks(1))).then((answer) => finished.push(`${node} ${answer}`)),
+  );
+  await cluster.settle(200);
+  expect(finished).toEqual(['db ok']);
+  await done(Promise.all(writes));
+  expect(finished).toEqual(['db ok', 'web ok']);
+});
+
 test('a token for a service does not use up the rate of the node', async () => {
   const { register, deliver, done } = await start();
   const answers = [];
