@@ -22,7 +22,8 @@ export const journalRecord = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('check.status'),
     ...observed,
-    check: boundedCheckId,
+    /** The id follows the rule of a row, because the record creates the row if the catalog has lost it. */
+    check: ownCheck.shape.id,
     /** Missing for a check of the node. The catalog may have lost the check, and access rules need its service. */
     service: z.object({ id: boundedName, name: boundedName }).optional(),
     /** Missing if it is empty. A row that is created again needs its labels, dependencies and start period to be notified as defined. */

@@ -281,7 +281,10 @@ class Sequence {
     for (const [at, piece] of this.#pieces.entries()) recordsIn(at + 1, piece, state.level);
     if (this.#pieces.length > 1) this.#pieces = [];
 
-    for (const [method, params] of rpcReads) encode(await this.call(method, params));
+    // A restored snapshot may have taken rights from the token of the fuzzer.
+    const unlessDenied = (error: unknown) =>
+      isExpected(error, 'PERMISSION_DENIED') ? null : Promise.reject(error);
+    for (const [method, params] of rpcReads) encode(await this.call(method, params).catch(unlessDenied));
     for (const path of httpReads) {
       const { status, text } = await this.#api.request(path);
       if (status >= 500) this.fail(path, new ExpectedError('INTERNAL', text));

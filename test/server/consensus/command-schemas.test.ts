@@ -4,6 +4,7 @@ import { customLimits } from '../../../proto/schema/bounded.ts';
 import { ownCheck, ownService } from '../../../proto/schema/catalog.ts';
 import { withLabels } from '../../../proto/schema/check-labels.ts';
 import { parseServiceDefinition } from '../../../proto/schema/definitions/service.ts';
+import { journalRecord } from '../../../proto/schema/journal.ts';
 import { nameLengthMax, tagLengthMax, tagsMax, textLengthMax } from '../../../proto/schema/limits.ts';
 import { commandSchemas } from '../../../server/consensus/command-schemas.ts';
 import { userMapFields } from '../../../server/fsm/plain-data.ts';
@@ -149,4 +150,13 @@ test('a proposal is refused for a long name, keeps a shortened output, and store
     expect(definition.Labels!.constructor).toBeUndefined();
     expect(catalog.node('ext')!.meta!.toString).toBeUndefined();
   }
+});
+
+test('a status for a check without an id is refused, because no snapshot with its row could be restored', () => {
+  const isValid = (check: string) =>
+    journalRecord.safeParse({
+      ...{ kind: 'check.status', revision: 1, observedAtMs: 0 },
+      ...{ check, status: 'critical', output: '', cause: 'check' },
+    }).success;
+  expect([isValid('disk'), isValid('')]).toEqual([true, false]);
 });
