@@ -11,7 +11,9 @@ export function multiError(code: ErrorCode, reasons: readonly string[]): Expecte
   return error500(`${count}\n${reasons.map((reason) => `\t* ${reason}\n`).join('')}\n`, code);
 }
 
-/** For `catch`: throws the same error with status 500; a refusal stays 403. */
+/** For `catch`: throws the same error with status 500. Missing rights and the limits of a node keep their own status. */
 export function rethrowAs500(error: unknown): never {
-  throw isExpected(error) && error.status !== 403 ? error500(error.message, error.code) : error;
+  if (!isExpected(error) || error.status === 403) throw error;
+  if (error.code === 'RATE_LIMITED' || error.code === 'NODE_FULL') throw error;
+  throw error500(error.message, error.code);
 }

@@ -141,11 +141,12 @@ export class LimitedRows {
     return this.refused > 0 || catalog.check(this.#node, builtInChecks.sizeLimit.id) !== undefined;
   }
 
-  /** Whether the catalog has this service, and no check for it. */
+  /** Whether the catalog has this service, and no check for it. Maintenance is no such check, because it may end at any time. */
   #isUnchecked(serviceId: string): boolean {
     const { catalog } = this.#change;
     if (isReservedServiceId(serviceId) || catalog.service(this.#node, serviceId) === undefined) return false;
-    for (const check of catalog.unsortedChecksOf(this.#node)) if (check.serviceId === serviceId) return false;
+    for (const check of catalog.unsortedChecksOf(this.#node))
+      if (check.serviceId === serviceId && !isMaintenanceId(check.id)) return false;
     return true;
   }
 

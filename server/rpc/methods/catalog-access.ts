@@ -35,7 +35,8 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
         access.require('service:write', service.name);
         requireOwner(node.name, serviceName(node.name, service.id) ?? service.name);
       }
-      for (const { id, serviceId } of checks) {
+      for (const { id, serviceId, definition } of checks) {
+        if (definition.FleetCheck) access.require('node:write', node.name);
         const replaced = catalog.check(node.name, id);
         if (replaced !== undefined) requireCheck(replaced);
         requireOwner(node.name, serviceId === service?.id ? service.name : serviceName(node.name, serviceId));

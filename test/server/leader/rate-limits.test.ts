@@ -155,6 +155,22 @@ test('a node at its limit of rows loses new checks, still reports a failure, and
   expect(state.problems.get('web')?.get('_agent_size_limit')?.ended).toMatchObject({ status: 'passing' });
 });
 
+test('on a full node, maintenance does not keep out the first check of a service', async () => {
+  const { state, deliver, done } = await start({ rowsMax: 100 });
+  const ofShop = (id: string) => checkOf(id, { serviceId: 'shop', status: 'critical' });
+  const filler = range(97).map((at) => checkOf(`c${at}`));
+  const service = { kind: 'service.put', revision: 1, observedAtMs: 0, service: serviceOf('shop') } as const;
+  const checks = [ofShop('_service_maintenance:shop'), ...filler, ofShop('port')];
+  await done(deliver('web', [service, ...checks.map((check, at) => put(at + 2, check))]));
+  expect(state.catalog.check('web', 'port')?.status).toBe('critical');
+});
+
+test('a token for a service cannot mark its check as a fleet check', async () => {
+  const { register, done } = await start();
+  const marked = checkOf('port', { definition: { FleetCheck: true } });
+  expect(await done(register('shop', [marked]))).toBe('PERMISSION_DENIED');
+});
+
 test('a node at its size limit reports a failure with the start of the output', async () => {
   const { state, deliver, done } = await start({ bytesMax: 20_000 });
   const output = 'x'.repeat(4_000);

@@ -155,3 +155,13 @@ test.each([
     expect(api.server.writes).toEqual([]);
   },
 );
+
+test.each([
+  ['NODE_FULL', 507, null],
+  ['RATE_LIMITED', 429, '3'],
+] as const)('a registration that is refused with %s has the status %i', async (code, status, retryAfter) => {
+  const refusal = new ExpectedError(code, undefined, { data: { retryAfterMs: 2_500 } });
+  const api = await startApi({ rpc: { call: () => Promise.reject(refusal) } as unknown as Rpc });
+  const response = await api.request('/v1/catalog/register', { json: { Node: 'ext', Address: '10.0.0.1' } });
+  expect([response.status, response.header('retry-after') || null]).toEqual([status, retryAfter]);
+});
