@@ -1,6 +1,6 @@
 /**
  * Interfaces to the operating system. The cores and everything that the simulator runs get these through
- * their constructors: in production the real host (`agent/cli/daemon/real-host.ts`), in the simulator virtual time, a seeded
+ * their constructors: in production the real host (`agent/daemon/real-host.ts`), in the simulator virtual time, a seeded
  * network and a disk that loses unsynced writes.
  */
 import type { LightAbortSignal } from './light-abort.ts';

@@ -33,7 +33,7 @@ import { EntryFailure, outlineOf } from './fsm/entry-failure.ts';
 import type { Applied, Fsm } from './fsm/fsm.ts';
 import { type GossipView, memberWithId } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
-import { LeaderTasks, type LeaderTasksLimits } from './leader/leader-tasks.ts';
+import { LeaderTasks, type LeaderTasksLimits } from './leader-tasks.ts';
 import { LeaderPeriods } from './liveness/leader-periods.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';

@@ -28,16 +28,41 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^checks\//, /^(checks|proto)\//],
   [/^agent\/gossip\//, /^(agent\/gossip|proto)\//],
   [/^server\/raft\//, /^(server\/raft|proto)\//],
-  [
-    /^server\/(fsm|catalog|problems|availability|kv)\//,
-    /^(server\/(fsm|catalog|problems|availability|kv)|proto)\//,
-  ],
   [/^server\//, /^(server|proto)\//],
   [/^agent\/(config|sync)\//, /^(agent\/(?!cli\/|local\/)|checks\/|proto\/)/],
   [/^agent\/cli\//, /./],
+  [/^agent\/daemon\//, /^(?!agent\/cli\/)|^agent\/cli\/terminal\.ts$/],
   [/^agent\/(ui|text)\//, /^(agent\/(ui|text|client)|proto)\/|^agent\/http\/.*-schemas\.ts$/],
   [/^agent\/(dns|reads|watches)\//, /^(agent\/(?!cli\/|http\/)|checks\/|proto\/)/],
-  [/^agent\//, /^(agent\/(?!cli\/)|checks\/|proto\/)/],
+  [/^agent\//, /^(agent\/(?!cli\/|daemon\/)|checks\/|proto\/)/],
+];
+
+/** The folders and files of `server/`, from the lowest to the highest. Each may import only from those before it. */
+const serverOrder = [
+  ...[
+    'host.ts',
+    'gossip-view.ts',
+    'bootstrap.ts',
+    'raft',
+    'storage',
+    'catalog',
+    'fsm',
+    'events',
+    'reads',
+    'lists',
+  ],
+  ...[
+    'notify',
+    'acl',
+    'enrollment',
+    'consensus',
+    'leader',
+    'liveness',
+    'targets',
+    'fleet',
+    'self-monitoring',
+  ],
+  ...['leader-tasks.ts', 'rpc', 'server.ts'],
 ];
 
 /** Packages that only one folder may import. */
@@ -50,11 +75,11 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   'net-snmp': /^checks\/snmp\//,
   jose: /^server\/acl\//,
   nodemailer: /^server\/notify\/receivers\//,
-  'sorted-btree': /^server\/kv\//,
+  'sorted-btree': /^server\/fsm\/kv\//,
   ws: /^agent\/http\//,
 };
 
-const cores = /^(agent\/gossip|server\/raft)\//;
+const cores = /^(agent\/gossip|server\/(raft|fsm|catalog))\//;
 
 test('files import only from the folders that the rules allow', () => {
   const wrong = imports.filter(({ from, to }) => {
@@ -63,6 +88,15 @@ test('files import only from the folders that the rules allow', () => {
     return rule !== undefined && !rule[1].test(to);
   });
   expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+});
+
+test('imports between the folders of server/ run in one direction', () => {
+  const rankOf = (path: string) => serverOrder.indexOf(path.split('/')[1]!);
+  expect(sources.filter((path) => path.startsWith('server/') && rankOf(path) === -1)).toEqual([]);
+  const upward = imports.filter(
+    ({ from, to }) => from.startsWith('server/') && to.startsWith('server/') && rankOf(to) > rankOf(from),
+  );
+  expect(upward.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
 });
 
 // The build of the web page replaces everything in dist/agent/ui, so compiled modules there would be missing at run time.
@@ -131,7 +165,7 @@ test.each([
   ['no timer', /\b(setTimeout|setInterval|setImmediate|queueMicrotask)\(/],
   ['no randomness', /\b(Math\.random|randomBytes|randomUUID|getRandomValues)\b/],
   ['no promise', /\b(async |await |Promise[.<])/],
-])('the cores have %s', (_, forbidden) => {
+])('the cores and the state machine have %s', (_, forbidden) => {
   const found = [...texts]
     // This file is the interface of the gossip thread, which is asynchronous.
     .filter(([path]) => cores.test(path) && path !== 'agent/gossip/membership.ts')

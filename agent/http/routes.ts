@@ -1,8 +1,5 @@
 /** All routes of the HTTP API. */
 
-import { applyRoutes } from './applied/apply.ts';
-import { cronJobRoutes } from './applied/cron-jobs.ts';
-import { targetRoutes } from './applied/targets.ts';
 import { aclRoutes } from './consul/acl.ts';
 import { aclLoginRoutes } from './consul/acl-login.ts';
 import { agentRoutes } from './consul/agent.ts';
@@ -29,6 +26,9 @@ import { eventRoutes } from './events/event-routes.ts';
 import { historyRoutes } from './events/history.ts';
 import { localEventRoutes } from './events/local-events.ts';
 import { reportRoutes } from './events/report.ts';
+import { applyRoutes } from './fleet/apply.ts';
+import { cronJobRoutes } from './fleet/cron-jobs.ts';
+import { targetRoutes } from './fleet/targets.ts';
 import { ackRoutes } from './notify/acknowledge.ts';
 import { problemRoutes } from './notify/problems.ts';
 import { silenceRoutes } from './notify/silences.ts';

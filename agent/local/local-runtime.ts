@@ -183,8 +183,8 @@ export class LocalRuntime {
     this.journal.restart();
   }
 
-  start(settings: LocalSettings, applied: readonly CheckDefinition[] = []): void {
-    this.services.start(settings, applied);
+  start(settings: LocalSettings, fleetChecks: readonly CheckDefinition[] = []): void {
+    this.services.start(settings, fleetChecks);
     const losses = this.store.corruptFiles.map(
       ({ file }) => `${file} was damaged and is not used.${adviceByFile[basename(file)] ?? ''}`,
     );

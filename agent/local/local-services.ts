@@ -58,7 +58,7 @@ export class LocalServices {
   readonly #removals: ServiceRemovals;
   readonly #maintenance: Maintenance;
   /** The fleet checks that select this host, by id; also those that a local check replaces. */
-  #applied: ReadonlyMap<string, CheckDefinition> = new Map();
+  #fleet: ReadonlyMap<string, CheckDefinition> = new Map();
   readonly values: ValueHistory;
   readonly agentChecks: AgentChecks;
 
@@ -86,11 +86,11 @@ export class LocalServices {
   }
 
   /** Restores what API clients registered before the restart, then applies the configuration and the fleet checks. */
-  start(settings: LocalSettings, applied: readonly CheckDefinition[] = []): void {
+  start(settings: LocalSettings, fleet: readonly CheckDefinition[] = []): void {
     const { registrations, state } = this.#ports;
     for (const service of registrations.services()) state.putService(rowOf(service));
     this.apply(settings);
-    this.setApplied(applied);
+    this.setFleetChecks(fleet);
     this.#removeUnregistered();
     this.#maintenance.restore();
   }
@@ -112,24 +112,24 @@ export class LocalServices {
     this.#reportReplacedChecks([...settings.checks, ...settings.services.flatMap(({ checks }) => checks)]);
     for (const service of settings.services) this.#putService(service, 'file');
     for (const check of settings.checks) this.#putCheck(check, 'file');
-    this.#runApplied();
+    this.#runFleetWork();
     return diffDefinitions(before, this.#registered());
   }
 
   /** Replaces all fleet checks. One runs while this host has its service, if it names one, unless the administrator of the host has defined a check with its id. */
-  setApplied(checks: readonly CheckDefinition[]): void {
-    const before = this.#applied;
-    this.#applied = new Map(checks.map((check) => [check.id, check]));
+  setFleetChecks(checks: readonly CheckDefinition[]): void {
+    const before = this.#fleet;
+    this.#fleet = new Map(checks.map((check) => [check.id, check]));
     for (const [id, { serviceId }] of before) {
-      const isGone = this.#applied.get(id)?.serviceId !== serviceId;
-      if (isGone && this.#ports.registrations.sourceOf(id) === 'applied') this.#removeCheck(id);
+      const isGone = this.#fleet.get(id)?.serviceId !== serviceId;
+      if (isGone && this.#ports.registrations.sourceOf(id) === 'fleet') this.#removeCheck(id);
     }
-    this.#runApplied();
+    this.#runFleetWork();
   }
 
-  #runApplied(): void {
+  #runFleetWork(): void {
     const { registrations } = this.#ports;
-    for (const definition of this.#applied.values()) {
+    for (const definition of this.#fleet.values()) {
       const { id, serviceId } = definition;
       if (registrations.isOfAdministrator(id) || registrations.check(id) === definition) continue;
       if (!this.#hasOwner(serviceId)) continue;
@@ -138,7 +138,7 @@ export class LocalServices {
         // Otherwise the fleet check would start with the status that the client has chosen.
         this.#removeCheck(id);
       }
-      this.#putCheck(definition, 'applied');
+      this.#putCheck(definition, 'fleet');
     }
   }
 
@@ -149,7 +149,7 @@ export class LocalServices {
 
   /** Whether a fleet check with this id is meant to run on this host, now or as soon as it has the service `addedService`. */
   hasFleetCheck(id: string, addedService = ''): boolean {
-    const serviceId = this.#applied.get(id)?.serviceId;
+    const serviceId = this.#fleet.get(id)?.serviceId;
     return serviceId !== undefined && (serviceId === addedService || this.#hasOwner(serviceId));
   }
 
@@ -191,20 +191,20 @@ export class LocalServices {
   registerCheck(definition: CheckDefinition, { hasNodeWrite }: ClientRights = {}): void {
     this.#assertIdIsFree(definition);
     this.#putCheck(definition, 'api', hasNodeWrite);
-    this.#runApplied();
+    this.#runFleetWork();
   }
 
   /** Returns false if there is no such check. Throws BAD_REQUEST for a built-in check and for a fleet check. */
   deregisterCheck(id: string): boolean {
     if (isReservedCheckId(id)) throw new ExpectedError('BAD_REQUEST', reservedIdText('check', id));
-    if (this.#ports.registrations.sourceOf(id) === 'applied') {
+    if (this.#ports.registrations.sourceOf(id) === 'fleet') {
       throw new ExpectedError(
         'BAD_REQUEST',
         `"${id}" is a fleet check: change or remove it with \`rollcall apply\``,
       );
     }
     const existed = this.#removeCheck(id);
-    this.#runApplied();
+    this.#runFleetWork();
     return existed;
   }
 
@@ -243,11 +243,11 @@ export class LocalServices {
       if (options.replaceChecks) {
         const kept = new Set(definition.checks.map(({ id }) => id));
         for (const { id } of this.#ports.registrations.checksOf(definition.id)) {
-          if (!kept.has(id) && this.#ports.registrations.sourceOf(id) !== 'applied') this.#removeCheck(id);
+          if (!kept.has(id) && this.#ports.registrations.sourceOf(id) !== 'fleet') this.#removeCheck(id);
         }
       }
       this.#putService(definition, 'api', options.hasNodeWrite);
-      this.#runApplied();
+      this.#runFleetWork();
     });
   }
 
@@ -259,7 +259,7 @@ export class LocalServices {
     });
     this.#maintenance.save();
     const existed = registrations.removeService(id);
-    this.#runApplied();
+    this.#runFleetWork();
     return existed;
   }
 
@@ -286,7 +286,7 @@ export class LocalServices {
   /** Consul moves the check to the newer service. The other service would lose its check, and a failure would go unnoticed. */
   #assertIdIsFree({ id, serviceId }: CheckDefinition): void {
     const owner = this.#ports.registrations.check(id)?.serviceId ?? '';
-    if (owner === '' || owner === serviceId || this.#ports.registrations.sourceOf(id) === 'applied') return;
+    if (owner === '' || owner === serviceId || this.#ports.registrations.sourceOf(id) === 'fleet') return;
     const text = `the check id "${id}" belongs to the service "${owner}": give this check another id`;
     throw new ExpectedError('BAD_REQUEST', text);
   }
@@ -324,7 +324,7 @@ export class LocalServices {
   #run(definition: CheckDefinition): void {
     const { state, node, registrations } = this.#ports;
     const { spec } = definition;
-    const isFleetCheck = registrations.sourceOf(definition.id) === 'applied';
+    const isFleetCheck = registrations.sourceOf(definition.id) === 'fleet';
     const isLocalAlias = spec.type === 'alias' && (spec.node === '' || spec.node === node);
     // The status of a refusal says nothing about the check, nor the reverse.
     const known = state.check(definition.id);

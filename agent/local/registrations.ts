@@ -4,7 +4,7 @@
  */
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 
-export type Source = 'file' | 'api' | 'applied';
+export type Source = 'file' | 'api' | 'fleet';
 
 /** A value of `PersistedValues`. */
 export interface StoredValue<T> {

@@ -6,8 +6,8 @@ import { startTask } from '../../proto/tasks.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import { AgentTokens } from '../acl/agent-tokens.ts';
 import { withToken } from '../acl/with-token.ts';
-import { guardedCheckTypes } from '../applied/address-rules.ts';
-import { AppliedWork } from '../applied/applied-work.ts';
+import { guardedCheckTypes } from '../fleet/address-rules.ts';
+import { FleetWork } from '../fleet/fleet-work.ts';
 import { aliasChecksFromCatalog } from '../local/alias-checks.ts';
 import { reportClockJumps } from '../local/clock-jumps.ts';
 import { LocalRuntime } from '../local/local-runtime.ts';
@@ -20,7 +20,7 @@ export interface LocalParts {
   readonly local: LocalRuntime;
   /** Null while access control is off. */
   readonly agentTokens: AgentTokens | null;
-  readonly applied: AppliedWork;
+  readonly fleet: FleetWork;
   /** Ports on which the HTTP API listens, once it does. */
   readonly apiPorts: Set<number>;
 }
@@ -65,7 +65,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
           config.acl.keepsTokens ? local.store.value('acl-tokens') : null,
         );
   if (agentTokens !== null) context.secrets.add(() => agentTokens.setSecrets());
-  const applied = await AppliedWork.open({
+  const fleet = await FleetWork.open({
     clock,
     random,
     logger,
@@ -79,15 +79,15 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     }),
     stored: local.store.value('applied'),
     onRun: (report) => local.services.values.record(report),
-    setFleetChecks: (checks) => local.services.setApplied(checks),
+    setFleetChecks: (checks) => local.services.setFleetChecks(checks),
   });
-  running.onStop(() => applied.stop());
-  return { local, agentTokens, applied, apiPorts };
+  running.onStop(() => fleet.stop());
+  return { local, agentTokens, fleet, apiPorts };
 }
 
-export function startChecks({ current, host }: AgentContext, { local, applied }: LocalParts): void {
-  local.start(current.config, applied.fleetChecks);
-  applied.start();
+export function startChecks({ current, host }: AgentContext, { local, fleet }: LocalParts): void {
+  local.start(current.config, fleet.fleetChecks);
+  fleet.start();
   host.onDiskProblem?.((problem) => local.services.agentChecks.report('disk', problem));
 }
 

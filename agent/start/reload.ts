@@ -9,7 +9,7 @@ import type { LocalParts } from './local.ts';
 
 export function makeReloader(
   { current, logger, readConfig }: AgentContext,
-  { local, applied, retryJoin, server }: LocalParts & ClusterParts,
+  { local, fleet, retryJoin, server }: LocalParts & ClusterParts,
   watches: Watches,
   autoReload: AutoReload,
 ): Reloader {
@@ -19,7 +19,7 @@ export function makeReloader(
     apply: (next) => {
       const difference = current.update(next);
       const items = local.apply(current.config);
-      applied.reload();
+      fleet.reload();
       retryJoin.configure(current.config);
       watches.configure(current.config.watches);
       logger.setLevel(current.config.logLevel);

@@ -56,7 +56,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
   gossip.onMessage(({ kind }) => {
     if (kind === 'no-replies') pool?.connectToAll();
   });
-  pool?.onConnected(() => parts.applied.onConnected());
+  pool?.onConnected(() => parts.fleet.onConnected());
   const rpc = server?.rpc ?? pool!;
   const reporter = reportOtherNodes(context, gossip, rpc, server);
   const ownAbsences = new OwnAbsences({

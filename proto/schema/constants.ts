@@ -63,7 +63,7 @@ export const availabilityDays = 400;
 export const stoppingMs = 3_000;
 
 /** The top-level keys of a file for `rollcall apply`, which are also the kinds of its definitions. */
-export const appliedKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
+export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
 /** Characters that are kept of what an agent saw of a target, and of what a cron job sent. */
 export const reportedLengthMax = 2_000;
 

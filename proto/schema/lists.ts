@@ -15,7 +15,7 @@ export const listedCheck = z
   .object({
     Node: text,
     NodeState: text,
-    AppliedAs: appliedAs,
+    FleetNodeKind: appliedAs,
     NodeSince: text.describe("When the node got that state; '' if that is unknown."),
     ID: text,
     Name: text,
@@ -37,7 +37,7 @@ export const listedNode = z.object({
   Name: text,
   Address: text,
   Meta: texts,
-  AppliedAs: appliedAs,
+  FleetNodeKind: appliedAs,
   State: text,
   Since: text.describe("When it got that state; '' if that is unknown."),
   Status: text.describe('That of its worst check, or failed, missing, left or maintenance.'),

@@ -2,7 +2,7 @@
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { compileFilter, type Filter } from '../../proto/filter/filter.ts';
 import type { AclAuthMethod, BindingRuleInput, JwtConfig, TokenInput } from '../../proto/schema/acl.ts';
-import { type AclState, linkedId } from '../fsm/acl-state.ts';
+import { type AclState, linkedId } from '../fsm/acl/state.ts';
 
 type Claims = Readonly<Record<string, unknown>>;
 

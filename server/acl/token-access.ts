@@ -8,7 +8,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { ResolvedToken } from '../../proto/rpc.ts';
 import type { AclToken, PolicyRule } from '../../proto/schema/acl.ts';
-import type { AclState } from '../fsm/acl-state.ts';
+import type { AclState } from '../fsm/acl/state.ts';
 
 /** Compiled rules, for different rights. The least recently used are compiled again when they are needed. */
 const compiledMax = 1_000;

@@ -26,7 +26,7 @@ import {
   cursorName,
   restoreId,
 } from '../../proto/schema/command.ts';
-import { appliedKinds } from '../../proto/schema/constants.ts';
+import { fleetKinds } from '../../proto/schema/constants.ts';
 import { boundedJson } from '../../proto/schema/evidence.ts';
 import { agentIdentity, journalRecord } from '../../proto/schema/journal.ts';
 import { enrolledNode, enrollingHost, joinTokenDraft } from '../../proto/schema/rpc/enrollment.ts';
@@ -46,8 +46,8 @@ const list = <Item extends z.ZodType>(item: Item) => z.array(item).max(1_000_000
 const evidence = boundedJson(1024 * 1024).catch(null);
 
 const tokenFields = { accessorIds: enrolledNode.shape.accessorIds, datacenter: name };
-const appliedName = { kind: z.enum(appliedKinds), name: boundedCheckId };
-const appliedNode = z.object({
+const fleetName = { kind: z.enum(fleetKinds), name: boundedCheckId };
+const fleetNode = z.object({
   address: name,
   meta: boundedTexts,
   checks: list(ownCheck.pick({ id: true, name: true, notes: true, type: true, definition: true })),
@@ -124,21 +124,21 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
   'session.expire': { ids: list(name), appliedIndex: count },
   'kv.write': { operations: list(keyOperation), bytesMax: number },
   'problems.expire': {},
-  'applied.put': {
+  'fleet.put': {
     after: count,
     datacenter: name,
     put: list(
       z.object({
-        ...appliedName,
+        ...fleetName,
         source: z.string().max(8 * 1024 * 1024),
-        node: appliedNode.exactOptional(),
+        node: fleetNode.exactOptional(),
         schedule: z.object({ secret: name }).exactOptional(),
       }),
     ),
-    remove: list(z.object(appliedName)),
+    remove: list(z.object(fleetName)),
     event: z.object({ Output: text, Evidence: evidence }),
   },
-  'applied.maintenance': { node: name, enable: flag, reason: text },
+  'fleet.maintenance': { node: name, enable: flag, reason: text },
   'targets.assign': { moves: list(z.tuple([name, list(name)])) },
   'targets.status': {
     updates: list(

@@ -16,7 +16,7 @@ import type { Command, CommandBody, CommandResultOf } from '../fsm/command.ts';
 import { levelOf } from '../fsm/command.ts';
 import { ElapsedTime } from '../fsm/elapsed-time.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
-import { RecurringSilences } from '../fsm/silence-match.ts';
+import { RecurringSilences } from '../fsm/silences/match.ts';
 import type { MembershipTarget, Raft } from '../raft/raft.ts';
 import type { RaftStatus, Ready, SoftState, Write } from '../raft/ready.ts';
 import type { IndexNotifier } from '../reads/index-notifier.ts';

@@ -6,7 +6,7 @@ import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
 import { HandshakeError } from '../../proto/rpc/handshake/handshake-error.ts';
 import type { EnrolledNode, InitialEnrollment } from '../../proto/schema/rpc/enrollment.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
-import type { EnrollmentState } from '../fsm/enrollment-state.ts';
+import type { EnrollmentState } from '../fsm/enrollment/state.ts';
 
 export interface Authority {
   /** The certificate of the CA and its private key, as PEM. */

@@ -18,7 +18,7 @@ import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import { rejoinRefusalOf } from '../fsm/enrollment-rules.ts';
+import { rejoinRefusalOf } from '../fsm/enrollment/rules.ts';
 import type { State } from '../fsm/state.ts';
 import type { GossipView } from '../gossip-view.ts';
 

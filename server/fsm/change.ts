@@ -5,8 +5,8 @@
 import { assert } from '../../proto/assert.ts';
 import type { EventDraft, HealthEvent } from '../../proto/schema/event.ts';
 import { draftEvent } from '../../proto/schema/event-draft.ts';
-import type { KeyStore } from '../kv/key-store.ts';
 import type { CoreState, StateRecord } from './core-state.ts';
+import type { KeyStore } from './kv/key-store.ts';
 import type { Gap } from './offset-gaps.ts';
 
 /** Returns `Suppressed` of a new event, or null. */

@@ -5,7 +5,7 @@
  * To add a limit, add an entry here and refuse with `tooMany`. The compiler then asks for its measurement in
  * `server/self-monitoring/limit-usage.ts`, and a test for its row in `docs/limits.md`.
  */
-import { appliedMax } from '../../proto/schema/rpc/applied.ts';
+import { fleetDefinitionsMax } from '../../proto/schema/rpc/fleet.ts';
 import { silencesMax } from '../../proto/schema/rpc/silences.ts';
 import { type CommandError, reject } from './outcome.ts';
 
@@ -70,9 +70,9 @@ export const sharedLimits = {
     max: 10_000,
     advice: 'remove unused ones with DELETE /v1/events/cursors/NAME',
   },
-  fleet_checks: { what: 'fleet checks', max: appliedMax.fleet_checks, advice: pruneAdvice },
-  targets: { what: 'checks of targets', max: appliedMax.targets, advice: pruneAdvice },
-  cron_jobs: { what: 'cron jobs', max: appliedMax.cron_jobs, advice: pruneAdvice },
+  fleet_checks: { what: 'fleet checks', max: fleetDefinitionsMax.fleet_checks, advice: pruneAdvice },
+  targets: { what: 'checks of targets', max: fleetDefinitionsMax.targets, advice: pruneAdvice },
+  cron_jobs: { what: 'cron jobs', max: fleetDefinitionsMax.cron_jobs, advice: pruneAdvice },
   // As JSON. They are in the memory and in the snapshots of every server.
   definitions: { what: 'applied definitions', max: 6 * 1024 * 1024, isBytes: true, advice: pruneAdvice },
   connections: {

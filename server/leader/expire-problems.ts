@@ -1,6 +1,6 @@
 /** Proposes the changes of problems that depend only on time, such as `node.missing`. */
 import { every } from '../../proto/tasks.ts';
-import { dueCommand } from '../problems/deadlines.ts';
+import { dueCommand } from '../fsm/problems/deadlines.ts';
 import type { LeaderContext } from './context.ts';
 
 /** A new leader first records the nodes that returned while there was none. */

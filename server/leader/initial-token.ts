@@ -3,7 +3,7 @@ import { hashSecret } from '../../proto/acl/secret.ts';
 import type { TokenInput } from '../../proto/schema/acl.ts';
 import { retryUntilDone } from '../../proto/tasks.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
-import { managementPolicyId } from '../fsm/acl-state.ts';
+import { managementPolicyId } from '../fsm/acl/state.ts';
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 1_000;

@@ -5,8 +5,8 @@
 import { isExpected } from '../../proto/errors.ts';
 import type { SessionRow } from '../../proto/rpc.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
+import { hasDueWait } from '../fsm/kv/sessions.ts';
 import { tableIndex } from '../fsm/state.ts';
-import { hasDueWait } from '../kv/sessions.ts';
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 200;

@@ -52,7 +52,7 @@ function checkJson(host: Host, check: CheckRow, outputMax: number): ListedCheck 
   return {
     Node: check.node,
     NodeState: host.node.state,
-    AppliedAs: host.node.appliedAs,
+    FleetNodeKind: host.node.appliedAs,
     NodeSince: nodeSinceOf(host),
     ID: check.id,
     Name: check.name || check.id,
@@ -87,7 +87,7 @@ const nodeList: List<Host, ListedNode> = {
       Name: host.node.name,
       Address: host.node.address,
       Meta: host.node.meta ?? {},
-      AppliedAs: host.node.appliedAs,
+      FleetNodeKind: host.node.appliedAs,
       State: host.node.state,
       Since: nodeSinceOf(host),
       Status: nodeStatus(host),

@@ -5,7 +5,7 @@ import type { LockQuery, SessionRow } from '../../proto/rpc.ts';
 import type { ListedLock, LockPage } from '../../proto/schema/lists.ts';
 import { forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
-import type { KvState } from '../kv/state.ts';
+import type { KvState } from '../fsm/kv/state.ts';
 
 /** A key may have 512 KiB. */
 const keyLengthMax = 512;

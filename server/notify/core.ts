@@ -11,9 +11,9 @@
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import { isSameData } from '../fsm/plain-data.ts';
+import { listProblems } from '../fsm/problems/list.ts';
 import type { State } from '../fsm/state.ts';
 import type { Incident, RecordBatch } from '../fsm/tables/notify.ts';
-import { listProblems } from '../problems/list.ts';
 import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
 import { alertsMax } from './notification.ts';
 import { type Now, never } from './now.ts';

@@ -8,18 +8,18 @@ import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { NotifyExplanation } from '../../proto/schema/rpc/notify.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { missingInstances } from '../fsm/problems/missing-instances.ts';
+import { nodesOf, serviceSubject } from '../fsm/problems/services.ts';
+import { subjectOf } from '../fsm/problems/subject.ts';
 import type { State } from '../fsm/state.ts';
 import { recordsOf } from '../fsm/tables/notify.ts';
-import { missingInstances } from '../problems/missing-instances.ts';
-import { nodesOf, serviceSubject } from '../problems/services.ts';
-import { subjectOf } from '../problems/subject.ts';
 import { type Now, never } from './now.ts';
 import { beforeParentMs, notifiedCause, progressOf, readyMsOf } from './reconcile/due.ts';
 import { Pass } from './reconcile/pass.ts';
 import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
-import { activeTarget, targetsOf } from './routing.ts';
+import { activeRecipient, recipientsOf } from './routing.ts';
 import { hasParent } from './suppression/dependencies.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
 import { suppressedBy } from './suppression/suppression.ts';
@@ -88,11 +88,11 @@ function withheldOf(
   if (pass.input.config.routes.length === 0)
     return { reason: 'no_route', text: 'no receivers are configured' };
   if (problem.kind === 'server') return null;
-  const all = pass.targets(problem);
-  const targets = all.filter(
-    (each) => !notified.has(each.receiver) && pass.target(problem, each.receiver) === each,
+  const all = pass.recipients(problem);
+  const recipients = all.filter(
+    (each) => !notified.has(each.receiver) && pass.recipient(problem, each.receiver) === each,
   );
-  if (targets.length === 0) {
+  if (recipients.length === 0) {
     if (notified.size > 0) return null;
     return {
       reason: 'no_route',
@@ -101,11 +101,11 @@ function withheldOf(
   }
   const by = pass.acknowledgedBy(problem);
   if (by !== null) return { reason: 'acknowledged', text: `acknowledged by ${by}` };
-  const delayed = targets.filter((target) => notifiedCause(pass, problem, target) === undefined);
+  const delayed = recipients.filter((recipient) => notifiedCause(pass, problem, recipient) === undefined);
   if (delayed.length === 0)
     return {
       reason: 'cause',
-      text: `its cause is sent to ${targets.map(({ receiver }) => receiver).join(', ')} instead`,
+      text: `its cause is sent to ${recipients.map(({ receiver }) => receiver).join(', ')} instead`,
     };
   pass.progress.set(problem.id, progressOf(pass, problem)!);
   const texts = delayed.map(({ receiver }) => {
@@ -131,14 +131,14 @@ export function explain(
   const parentMs = hasParent(state.catalog, subject) ? beforeParentMs : 0;
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   const receivers = severities.flatMap((severity) => {
-    const targets = targetsOf(routes, subject, severity);
+    const recipients = recipientsOf(routes, subject, severity);
     // A route without hours hides the later ones for its receivers.
-    const reachable = targets.filter(
+    const reachable = recipients.filter(
       ({ receiver }, n) =>
-        !targets.slice(0, n).some((each) => each.receiver === receiver && each.route.hours === null),
+        !recipients.slice(0, n).some((each) => each.receiver === receiver && each.route.hours === null),
     );
-    return reachable.map((target) => {
-      const { receiver, route, delayMs, escalatesAfterMs } = target;
+    return reachable.map((recipient) => {
+      const { receiver, route, delayMs, escalatesAfterMs } = recipient;
       return {
         severity,
         receiver,
@@ -147,7 +147,7 @@ export function explain(
         escalation: escalatesAfterMs > 0,
         repeatMs: route.repeatMs,
         group: route.group,
-        activeNow: activeTarget(targets, receiver, wallMs) === target,
+        activeNow: activeRecipient(recipients, receiver, wallMs) === recipient,
       };
     });
   });
@@ -206,8 +206,10 @@ function serviceReceivers(
     .flatMap((service) => {
       const instances = catalog.discovery.of(service.name);
       const nodes = instances && nodesOf(instances, missingInstances(state, service.name));
-      const targets = targetsOf(routes, { ...serviceSubject({ catalog }, service), nodes }, 'critical');
-      return targets.map(({ receiver }) => receiver).filter((name) => activeTarget(targets, name, wallMs));
+      const recipients = recipientsOf(routes, { ...serviceSubject({ catalog }, service), nodes }, 'critical');
+      return recipients
+        .map(({ receiver }) => receiver)
+        .filter((name) => activeRecipient(recipients, name, wallMs));
     });
   return [...new Set(names)];
 }

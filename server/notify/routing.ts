@@ -6,7 +6,7 @@ import { matches, type Subject } from './route-match.ts';
 /** Deployments often fail a check for a moment. Gossip has confirmed a failed node already, so nodes have no delay. */
 export const defaultDelayMs = 3_000;
 
-export interface Target {
+export interface Recipient {
   readonly receiver: string;
   readonly route: RouteConfig;
   readonly delayMs: number;
@@ -15,41 +15,49 @@ export interface Target {
 }
 
 /** The receivers of all routes that match, at any hour, in the order of the routes. */
-export function targetsOf(routes: readonly RouteConfig[], subject: Subject, severity: Severity): Target[] {
+export function recipientsOf(
+  routes: readonly RouteConfig[],
+  subject: Subject,
+  severity: Severity,
+): Recipient[] {
   const isNode = subject.check === '' && subject.service === '';
   return routes
     .filter(({ match }) => matches(match, subject, severity))
     .flatMap((route) => {
       const delayMs = route.delayMs ?? (isNode ? 0 : defaultDelayMs);
-      const targets = (names: readonly string[] = [], escalatesAfterMs = 0) =>
+      const recipients = (names: readonly string[] = [], escalatesAfterMs = 0) =>
         names.map((receiver) => ({ receiver, route, delayMs, escalatesAfterMs }));
       return [
-        ...targets(route.receivers),
-        ...targets(route.escalation?.receivers, route.escalation?.afterMs),
+        ...recipients(route.receivers),
+        ...recipients(route.escalation?.receivers, route.escalation?.afterMs),
       ];
     });
 }
 
 /** What applies to the receiver at this time, in Unix milliseconds: the first route that has it as `receiver`, and every escalation to it. */
-export function activeTargets(targets: readonly Target[], receiver: string, wallMs: number): Target[] {
-  const active = targets.filter(
-    (target) => target.receiver === receiver && isActive(target.route.hours, wallMs),
+export function activeRecipients(
+  recipients: readonly Recipient[],
+  receiver: string,
+  wallMs: number,
+): Recipient[] {
+  const active = recipients.filter(
+    (recipient) => recipient.receiver === receiver && isActive(recipient.route.hours, wallMs),
   );
   const direct = active.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
-  return active.filter((target) => target === direct || target.escalatesAfterMs > 0);
+  return active.filter((recipient) => recipient === direct || recipient.escalatesAfterMs > 0);
 }
 
 /** The one of them that notifies first. */
-export function activeTarget(
-  targets: readonly Target[],
+export function activeRecipient(
+  recipients: readonly Recipient[],
   receiver: string,
   wallMs: number,
-): Target | undefined {
-  return activeTargets(targets, receiver, wallMs).sort((a, b) => waitMsOf(a) - waitMsOf(b))[0];
+): Recipient | undefined {
+  return activeRecipients(recipients, receiver, wallMs).sort((a, b) => waitMsOf(a) - waitMsOf(b))[0];
 }
 
 /** How long a problem has to last. */
-export function waitMsOf({ delayMs, escalatesAfterMs }: Target): number {
+export function waitMsOf({ delayMs, escalatesAfterMs }: Recipient): number {
   return delayMs + escalatesAfterMs;
 }
 

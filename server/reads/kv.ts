@@ -4,9 +4,9 @@ import type { KeyQuery, KeyRow, KeyRows, SessionQuery, SessionRow } from '../../
 import { filterSliced, forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { tableTopic } from '../fsm/change.ts';
+import { keyTopic, valuesWithPrefix } from '../fsm/kv/key-store.ts';
+import { sessionsOf } from '../fsm/kv/sessions.ts';
 import { tableIndex } from '../fsm/state.ts';
-import { keyTopic, valuesWithPrefix } from '../kv/key-store.ts';
-import { sessionsOf } from '../kv/sessions.ts';
 import { prefixTopic } from './index-notifier.ts';
 import type { Read } from './read.ts';
 

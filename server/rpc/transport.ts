@@ -6,7 +6,7 @@ import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '..
 import type { RpcPeer } from '../../proto/rpc.ts';
 import type { ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import type { EnrollmentSessions } from '../enrollment/sessions.ts';
+import type { EnrollmentExchanges } from '../enrollment/exchanges.ts';
 import type { AgentConnection, ServerTransport, TransportHost } from '../host.ts';
 import { connectionUsages } from './connection-usage.ts';
 import { connectionsMax, RpcListener } from './listener.ts';
@@ -25,7 +25,7 @@ export interface RpcTransportOptions
   /** Methods of the agent in this process. */
   readonly agentHandlers: Handlers;
   /** Default: hosts cannot enroll here. */
-  readonly enrollment?: EnrollmentSessions | undefined;
+  readonly enrollment?: EnrollmentExchanges | undefined;
   /** See `RpcHost`. */
   onIdInUse(): void;
 }
@@ -39,7 +39,7 @@ export class RpcTransport implements ServerTransport {
   readonly #listener: RpcListener;
   readonly #advertised: string;
   readonly #connectionsMax: number;
-  readonly #enrollment: EnrollmentSessions | undefined;
+  readonly #enrollment: EnrollmentExchanges | undefined;
   #listening: Promise<Endpoint> | null = null;
 
   constructor(options: RpcTransportOptions, host: TransportHost) {

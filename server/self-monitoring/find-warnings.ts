@@ -6,8 +6,8 @@ import { memberWithId } from '../gossip-view.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { failureTolerance } from '../leader/server-health.ts';
 import type { NotifyTask } from '../notify/notify-task.ts';
+import type { Delivery } from '../notify/senders/delivery.ts';
 import { findDifferences } from './config-differences.ts';
-import type { Delivery } from './delivery.ts';
 import type { ProbeResult, ProgressProbes } from './progress-probes.ts';
 
 export interface MonitorContext {

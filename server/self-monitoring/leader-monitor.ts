@@ -4,12 +4,12 @@
  */
 import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
-import { plannedOf } from '../fsm/planned-suppression.ts';
+import { namesOf } from '../fsm/problems/servers.ts';
+import { plannedOf } from '../fsm/silences/planned-suppression.ts';
 import { findOpenWarning, openWarnings, type WarningDraft } from '../fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import type { NotifyTask } from '../notify/notify-task.ts';
-import { namesOf } from '../problems/servers.ts';
-import { Delivery } from './delivery.ts';
+import { Delivery } from '../notify/senders/delivery.ts';
 import { findWarnings, type MonitorContext } from './find-warnings.ts';
 import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';

@@ -9,17 +9,17 @@
 import type { KeyRow } from '../../proto/rpc.ts';
 import type { AclToken } from '../../proto/schema/acl.ts';
 import { isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
-import { appliedKinds } from '../../proto/schema/constants.ts';
-import type { AppliedKind } from '../../proto/schema/definitions/applied.ts';
+import { fleetKinds } from '../../proto/schema/constants.ts';
+import type { FleetKind } from '../../proto/schema/definitions/fleet.ts';
 import type { ServerLimitName } from '../../proto/schema/rpc/self-monitoring.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
-import type { AppliedRow } from '../fsm/applied-state.ts';
-import { joinTokenState } from '../fsm/enrollment-rules.ts';
+import { joinTokenState } from '../fsm/enrollment/rules.ts';
+import type { FleetRow } from '../fsm/fleet/state.ts';
+import { sizeOf } from '../fsm/kv/key-store.ts';
 import type { LimitName } from '../fsm/shared-limits.ts';
+import { lastEnd } from '../fsm/silences/table.ts';
 import type { State } from '../fsm/state.ts';
-import { lastEnd } from '../fsm/tables/silences.ts';
-import { sizeOf } from '../kv/key-store.ts';
 
 /** The limits of the replicated state. Each server measures the other ones itself. */
 export type StateLimitName = Exclude<LimitName, ServerLimitName>;
@@ -50,13 +50,13 @@ const keysPerStep = 1_000;
 
 /** `wallMs` is the time of the leader in Unix milliseconds. */
 export function usagesOf(state: Readonly<State>, wallMs: number): Record<StateLimitName, Usage> {
-  const { acl, applied, keys } = state;
+  const { acl, fleet, keys } = state;
   const isValid = ({ expiresMs }: AclToken) => expiresMs === null || expiresMs > wallMs;
-  const checksOfTarget = ({ name }: AppliedRow) =>
+  const checksOfTarget = ({ name }: FleetRow) =>
     state.catalog.checksOf(name).filter(({ id }) => !isReservedCheckId(id)).length;
-  const definitions = () => appliedKinds.flatMap((kind) => [...applied[kind].values()]);
-  const totals = appliedTotals(state, definitions, checksOfTarget);
-  const ofKind = (kind: AppliedKind) => ({ ...rowsOf(applied[kind]), groupings: [byName] });
+  const definitions = () => fleetKinds.flatMap((kind) => [...fleet[kind].values()]);
+  const totals = fleetTotals(state, definitions, checksOfTarget);
+  const ofKind = (kind: FleetKind) => ({ ...rowsOf(fleet[kind]), groupings: [byName] });
   return {
     store: usageOf({
       rows: () => keyRows(state),
@@ -150,21 +150,21 @@ function usageOf<Row>({ rows, total, groupings, amountOf = () => 1, counts }: Ta
 }
 
 /** The sums over all applied definitions change only with an `apply`, so they are computed once for each. */
-const knownTotals = new WeakMap<State['applied'], { index: number; targetChecks: number; length: number }>();
+const knownTotals = new WeakMap<State['fleet'], { index: number; targetChecks: number; length: number }>();
 
-function appliedTotals(
-  { applied, appliedIndex }: Readonly<State>,
-  definitions: () => AppliedRow[],
-  checksOfTarget: (row: AppliedRow) => number,
+function fleetTotals(
+  { fleet, fleetRevision }: Readonly<State>,
+  definitions: () => FleetRow[],
+  checksOfTarget: (row: FleetRow) => number,
 ) {
-  const known = knownTotals.get(applied);
-  if (known?.index === appliedIndex) return known;
-  const totals = { index: appliedIndex, targetChecks: 0, length: 0 };
+  const known = knownTotals.get(fleet);
+  if (known?.index === fleetRevision) return known;
+  const totals = { index: fleetRevision, targetChecks: 0, length: 0 };
   for (const row of definitions()) {
     totals.length += row.source.length;
     if (row.kind === 'targets') totals.targetChecks += checksOfTarget(row);
   }
-  knownTotals.set(applied, totals);
+  knownTotals.set(fleet, totals);
   return totals;
 }
 

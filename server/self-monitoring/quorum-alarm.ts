@@ -17,8 +17,8 @@ import type { SkippedEntries } from '../consensus/skipped-entries.ts';
 import type { GossipView } from '../gossip-view.ts';
 import type { NotifyPorts } from '../notify/notify-task.ts';
 import type { Notice } from '../notify/records.ts';
+import { PartialDeliveries } from '../notify/senders/partial-deliveries.ts';
 import { notificationOf } from '../notify/text/render.ts';
-import { PartialDeliveries } from './partial-deliveries.ts';
 import type { SentAlarms } from './sent-alarms.ts';
 
 export interface QuorumAlarmOptions {

@@ -2,12 +2,12 @@
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
+import { namesOf, severityOf } from '../fsm/problems/servers.ts';
 import type { ServerWarning } from '../fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import type { Alert, Notification, Receiver } from '../notify/notification.ts';
+import type { Delivery } from '../notify/senders/delivery.ts';
 import { notificationOf } from '../notify/text/render.ts';
-import { namesOf, severityOf } from '../problems/servers.ts';
-import type { Delivery } from './delivery.ts';
 
 const retryMs = 5_000;
 const rejectedRetryMs = 60_000;

@@ -1,9 +1,9 @@
 /** Chooses the agents that check each target. An agent keeps its targets unless a move makes the spread or the load more even. */
 import { fnvMix, hashText } from '../../proto/hash.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
-import type { Target } from '../../proto/schema/definitions/applied.ts';
+import type { Target } from '../../proto/schema/definitions/fleet.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
-import { isSelected, refusalOn } from '../applied/definitions.ts';
+import { isSelected, refusalOn } from '../fsm/fleet/definitions.ts';
 
 export interface Assignment {
   readonly target: Target;

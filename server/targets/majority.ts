@@ -1,5 +1,5 @@
 /** How the results of several agents become the status of one check of a target. */
-import type { AgentView, TargetResult } from '../../proto/schema/rpc/applied.ts';
+import type { AgentView, TargetResult } from '../../proto/schema/rpc/fleet.ts';
 
 /** From the best to the worst. */
 const severities: readonly string[] = ['passing', 'warning', 'critical'];

@@ -8,12 +8,12 @@ import { isExpected } from '../../proto/errors.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
-import type { TargetResult, TargetStatus } from '../../proto/schema/rpc/applied.ts';
+import type { TargetResult, TargetStatus } from '../../proto/schema/rpc/fleet.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
-import { agentNodes, parsedOrNull } from '../applied/definitions.ts';
-import type { AppliedRow } from '../fsm/applied-state.ts';
-import type { TargetUpdate } from '../fsm/commands/applied.ts';
+import type { TargetUpdate } from '../fsm/fleet/commands.ts';
+import { agentNodes, parsedOrNull } from '../fsm/fleet/definitions.ts';
+import type { FleetRow } from '../fsm/fleet/state.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
 import { Reports } from './reports.ts';
@@ -65,10 +65,10 @@ export class TargetMonitor {
   }
 
   #noteRefusals({ node, results }: ParamsOf<'targets.report'>): void {
-    const { applied, agentTargets, catalog } = this.#leader.state();
+    const { fleet, agentTargets, catalog } = this.#leader.state();
     for (const { target, revision, status } of results) {
       const isCurrent =
-        agentTargets.get(node)?.has(target) && applied.targets.get(target)?.revision === revision;
+        agentTargets.get(node)?.has(target) && fleet.targets.get(target)?.revision === revision;
       if (!isCurrent || status === 'pending') continue;
       const isRefused = ({ id }: CheckRow) =>
         this.#reports.resultOf(node, target, id, revision)?.status === 'refused';
@@ -85,7 +85,7 @@ export class TargetMonitor {
     this.#reports.heardOf(node);
   }
 
-  statusOf(row: AppliedRow): TargetStatus {
+  statusOf(row: FleetRow): TargetStatus {
     return this.#statuses.describe(row);
   }
 
@@ -97,10 +97,10 @@ export class TargetMonitor {
       lastMs = clock.nowMs();
       this.#nowMs += passedMs;
       this.#hasNews = false;
-      const { agentTargets, catalog, applied } = state();
+      const { agentTargets, catalog, fleet } = state();
       this.#reports.count(passedMs, agentTargets, (node) => catalog.node(node) !== undefined);
       try {
-        if (applied.targets.size + applied.cron_jobs.size > 0) await this.#round(signal);
+        if (fleet.targets.size + fleet.cron_jobs.size > 0) await this.#round(signal);
       } catch (error) {
         if (!isExpected(error)) throw error;
       }
@@ -114,8 +114,8 @@ export class TargetMonitor {
     const { clock, state, propose } = this.#leader;
     await this.#assign(signal);
     const updates: TargetUpdate[] = [];
-    const { applied } = state();
-    const rows = [...applied.targets.values(), ...applied.cron_jobs.values()];
+    const { fleet } = state();
+    const rows = [...fleet.targets.values(), ...fleet.cron_jobs.values()];
     await runSliced(clock, this.#statuses.compare(rows, this.#nowMs, updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
       await propose({ kind: 'targets.status', v: 1, updates: updates.slice(at, at + updatesMax) });
@@ -127,9 +127,9 @@ export class TargetMonitor {
     const available = this.#availableAgents();
     // The index of a row rises with its metadata and settings.
     const agents = available.map(({ row, isSettled }) => `${row.name} ${row.modifyIndex} ${isSettled}`);
-    const inputs = `${state().appliedIndex} ${this.#reports.refusalChanges} ${agents}`;
+    const inputs = `${state().fleetRevision} ${this.#reports.refusalChanges} ${agents}`;
     if (inputs === this.#planned.inputs && this.#nowMs < this.#planned.againMs) return;
-    this.#reports.forgetRefusals(state().applied.targets, this.#availableSince);
+    this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
     const assignments = await runSliced(clock, this.#assignments());
     const moves = await runSliced(clock, planMoves(assignments, available));
     const wanted = new Map(assignments.map(({ target }) => [target.name, target.agents]));
@@ -160,9 +160,9 @@ export class TargetMonitor {
   }
 
   *#assignments(): Work<Assignment[]> {
-    const { applied, targetAgents } = this.#leader.state();
+    const { fleet, targetAgents } = this.#leader.state();
     const assignments: Assignment[] = [];
-    yield* forEachSliced([...applied.targets.values()], (row) => {
+    yield* forEachSliced([...fleet.targets.values()], (row) => {
       const target = parsedOrNull('targets', row);
       if (target === null) return;
       const agents = targetAgents.get(row.name) ?? [];

@@ -2,7 +2,7 @@
 
 import type { ParamsOf } from '../../proto/rpc.ts';
 import { targetCheckId } from '../../proto/schema/constants.ts';
-import { appliedMax, type TargetResult } from '../../proto/schema/rpc/applied.ts';
+import { fleetDefinitionsMax, type TargetResult } from '../../proto/schema/rpc/fleet.ts';
 
 /** Agents report every 3 s. After this time without a report, the results of an agent are not fresh, and others take over. */
 const silentMsMax = 9_000;
@@ -11,7 +11,7 @@ const refusalsMax = 12;
 const nobody: ReadonlySet<string> = new Set();
 
 interface Reporter {
-  session: string;
+  runId: string;
   sequence: number;
   silentMs: number;
   /** By `targetCheckId`. */
@@ -27,17 +27,17 @@ export class Reports {
   refusalChanges = 0;
 
   /** Returns false if the report has only changes, and the earlier ones are missing. */
-  receive({ node, session, sequence, isComplete, results }: ParamsOf<'targets.report'>): boolean {
+  receive({ node, runId, sequence, isComplete, results }: ParamsOf<'targets.report'>): boolean {
     this.heardOf(node);
     const known = this.#reporters.get(node);
-    const isSameSession = known?.session === session;
+    const isSameRun = known?.runId === runId;
     // A call that timed out may arrive after the next one.
-    if (isSameSession && sequence <= known.sequence) return true;
-    if (!isComplete && (!isSameSession || sequence !== known.sequence + 1)) return false;
+    if (isSameRun && sequence <= known.sequence) return true;
+    if (!isComplete && (!isSameRun || sequence !== known.sequence + 1)) return false;
     const all = isComplete ? new Map<string, TargetResult>() : known!.results;
-    if (all.size + results.length > 2 * appliedMax.targets) return false;
+    if (all.size + results.length > 2 * fleetDefinitionsMax.targets) return false;
     for (const result of results) all.set(targetCheckId(result.target, result.check), result);
-    this.#reporters.set(node, { session, sequence, silentMs: 0, results: all });
+    this.#reporters.set(node, { runId, sequence, silentMs: 0, results: all });
     return true;
   }
 
@@ -72,7 +72,7 @@ export class Reports {
   count(passedMs: number, assigned: ReadonlyMap<string, unknown>, exists: (node: string) => boolean): void {
     for (const node of assigned.keys()) {
       if (this.#reporters.has(node) || this.#silent.has(node)) continue;
-      this.#reporters.set(node, { session: '', sequence: 0, silentMs: -passedMs, results: new Map() });
+      this.#reporters.set(node, { runId: '', sequence: 0, silentMs: -passedMs, results: new Map() });
     }
     for (const [node, reporter] of this.#reporters) {
       reporter.silentMs += passedMs;

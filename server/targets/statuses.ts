@@ -2,15 +2,15 @@
 
 import { builtInChecks, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
-import type { Target } from '../../proto/schema/definitions/applied.ts';
+import type { Target } from '../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
-import type { AgentView, TargetStatus } from '../../proto/schema/rpc/applied.ts';
+import type { AgentView, TargetStatus } from '../../proto/schema/rpc/fleet.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
-import { parsedOrNull, unreadableText } from '../applied/definitions.ts';
-import type { AppliedRow } from '../fsm/applied-state.ts';
-import type { TargetUpdate } from '../fsm/commands/applied.ts';
+import type { TargetUpdate } from '../fsm/fleet/commands.ts';
+import { parsedOrNull, unreadableText } from '../fsm/fleet/definitions.ts';
+import type { FleetRow } from '../fsm/fleet/state.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
 import { isUsable, type Majority, majorityOf, outputOf, summaryOf } from './majority.ts';
@@ -32,7 +32,7 @@ export class TargetStatuses {
   /** Since when a check has had a tie, or no agent, by `tie TARGET/CHECK` and `unchecked TARGET/CHECK`. Each round makes it anew. */
   #since = new Map<string, number>();
   /** By the definition of a target and the id of its check, so that a changed definition starts all waits again. */
-  readonly #awaited = new WeakMap<AppliedRow, Map<string, AwaitedAgents>>();
+  readonly #awaited = new WeakMap<FleetRow, Map<string, AwaitedAgents>>();
   /**
    * By target: how many agents it had before it lost some without a replacement, and until when they are awaited. The restart of an
    * agent must not leave the others to decide.
@@ -45,7 +45,7 @@ export class TargetStatuses {
   }
 
   /** Adds the changes of the catalog to `updates`. `rows` are all targets and cron jobs. */
-  *compare(rows: readonly AppliedRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
+  *compare(rows: readonly FleetRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
     for (const [name, { untilMs }] of this.#lost) if (untilMs <= nowMs) this.#lost.delete(name);
     const before = this.#since;
     const since = new Map<string, number>();
@@ -63,11 +63,11 @@ export class TargetStatuses {
     this.#lost.set(name, { agents, untilMs: nowMs + restartMs });
   }
 
-  isWaiting(row: AppliedRow, { checks }: Target): boolean {
+  isWaiting(row: FleetRow, { checks }: Target): boolean {
     return checks.some(({ definition }) => this.#majority(row, definition.id, 'pending').isWaiting);
   }
 
-  describe(row: AppliedRow): TargetStatus {
+  describe(row: FleetRow): TargetStatus {
     const checks = this.#ownChecks(row).map(({ id, status }) => ({
       id,
       status,
@@ -77,15 +77,15 @@ export class TargetStatuses {
   }
 
   #compareTarget(
-    row: AppliedRow,
+    row: FleetRow,
     nowMs: number,
     lastedMs: (key: string) => number,
     updates: TargetUpdate[],
   ): void {
     const { name, revision } = row;
-    const { catalog, applied } = this.#leader.state();
+    const { catalog, fleet } = this.#leader.state();
     // An `apply` may have replaced it since the round began.
-    if (applied.targets.get(name) !== row) return;
+    if (fleet.targets.get(name) !== row) return;
     const update = (check: Check, views: readonly AgentView[] | null) => {
       const evidence = views && {
         Agents: views.map((view) => ({ Node: view.node, Status: view.status, Output: view.output })),
@@ -132,7 +132,7 @@ export class TargetStatuses {
 
   /** Counts how long each agent has had no usable result for this check. */
   #noteAwaited(
-    row: AppliedRow,
+    row: FleetRow,
     { id, status }: CheckRow,
     definition: CheckDefinition | undefined,
     nowMs: number,
@@ -156,7 +156,7 @@ export class TargetStatuses {
    * The output is that of the last change of the status, unless it has become false: because the definition is another one, or the
    * agents of a failing check see something else than it says. Otherwise each new response time would be a write.
    */
-  #newerOutput(row: AppliedRow, { id, status, output, modifyIndex }: CheckRow): string {
+  #newerOutput(row: FleetRow, { id, status, output, modifyIndex }: CheckRow): string {
     const isOfOldDefinition = modifyIndex <= row.revision;
     if (status === 'passing' && !isOfOldDefinition) return output;
     const views = this.#views(row, id);
@@ -166,7 +166,7 @@ export class TargetStatuses {
   }
 
   /** The servers refuse an agent that has the name of a target or cron job, and its own log would be the only sign of that. */
-  #compareName({ name, revision }: AppliedRow, updates: TargetUpdate[]): void {
+  #compareName({ name, revision }: FleetRow, updates: TargetUpdate[]): void {
     const { gossip, state } = this.#leader;
     const { id } = builtInChecks.nameConflict;
     const member = gossip.member(name);
@@ -183,18 +183,18 @@ export class TargetStatuses {
     });
   }
 
-  #ownChecks({ name }: AppliedRow) {
+  #ownChecks({ name }: FleetRow) {
     return this.#leader
       .state()
       .catalog.checksOf(name)
       .filter(({ id }) => !isReservedCheckId(id));
   }
 
-  #agents({ name }: Pick<AppliedRow, 'name'>): readonly string[] {
+  #agents({ name }: Pick<FleetRow, 'name'>): readonly string[] {
     return this.#leader.state().targetAgents.get(name) ?? [];
   }
 
-  #majority(row: AppliedRow, check: string, current: string): Majority {
+  #majority(row: FleetRow, check: string, current: string): Majority {
     const awaited = this.#awaited.get(row)?.get(check);
     const reported = this.#agents(row).map((node) => {
       const result = this.#reports.resultOf(node, row.name, check, row.revision);
@@ -208,7 +208,7 @@ export class TargetStatuses {
     return { ...majority, status, isHalfWorse, isWaiting: majority.isWaiting || status === current };
   }
 
-  #views(row: AppliedRow, check: string): AgentView[] {
+  #views(row: FleetRow, check: string): AgentView[] {
     return this.#agents(row).map((node) => {
       const { status = 'pending', output = '' } =
         this.#reports.resultOf(node, row.name, check, row.revision) ?? {};

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 import { type Agent, startAgent } from '../../agent/agent.ts';
-import { openHost } from '../../agent/cli/daemon/real-host.ts';
-import { configOrThrow } from '../../agent/cli/daemon/run-agent.ts';
-import { startServer } from '../../agent/cli/daemon/start-server.ts';
-import { TlsReloader } from '../../agent/cli/daemon/tls-reloader.ts';
 import type { AgentConfig } from '../../agent/config/agent-config.ts';
 import { loadConfig } from '../../agent/config/load.ts';
 import { signatureOf } from '../../agent/config/sources/files.ts';
+import { openHost } from '../../agent/daemon/real-host.ts';
+import { configOrThrow } from '../../agent/daemon/run-agent.ts';
+import { startServer } from '../../agent/daemon/start-server.ts';
+import { TlsReloader } from '../../agent/daemon/tls-reloader.ts';
 import { freePort } from '../ports.ts';
 
 export interface Answer {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { processOwnerId } from '../../agent/cli/daemon/real-host.ts';
+import { processOwnerId } from '../../agent/daemon/real-host.ts';
 import { untilExecuted } from '../until-executed.ts';
 import { AgentHarness } from './agent-harness.ts';
 

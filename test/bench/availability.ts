@@ -8,10 +8,10 @@
  */
 import { fullAccess } from '../../proto/acl/access.ts';
 import { decode, encode } from '../../proto/codec.ts';
-import { readReport } from '../../server/availability/read.ts';
-import type { Track } from '../../server/availability/track.ts';
+import { readReport } from '../../server/fsm/availability/read.ts';
+import type { Track } from '../../server/fsm/availability/track.ts';
 import { encodeState, viewState } from '../../server/fsm/snapshot.ts';
-import { AvailabilityHarness } from '../server/availability/harness.ts';
+import { AvailabilityHarness } from '../server/fsm/availability/harness.ts';
 
 const nodes = 10_000;
 const perDay = Number(process.argv[2] ?? 1 / 7);

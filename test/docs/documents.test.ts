@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { buildProgram } from '../../agent/cli/program.ts';
-import { readAppliedFiles } from '../../agent/config/definitions/applied-files.ts';
+import { readFleetFiles } from '../../agent/config/definitions/fleet-files.ts';
 import { loadConfig } from '../../agent/config/load.ts';
 import { formatProblem } from '../../agent/config/problems.ts';
 import { fileSchema } from '../../agent/config/schema.ts';
@@ -95,7 +95,7 @@ test('YAML blocks for rollcall apply are valid', () =>
     async (text) => {
       const file = join(folder, 'applied.yaml');
       writeFileSync(file, text);
-      const { problems } = await readAppliedFiles([file]);
+      const { problems } = await readFleetFiles([file]);
       expect.soft(problems.map(formatProblem)).toEqual([]);
       return problems.length === 0;
     },

@@ -6,7 +6,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { hostClock } from '../../proto/host-clock.ts';
-import { PartialDeliveries } from '../../server/self-monitoring/partial-deliveries.ts';
+import { PartialDeliveries } from '../../server/notify/senders/partial-deliveries.ts';
 import { until } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { freePort } from '../ports.ts';

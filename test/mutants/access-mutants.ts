@@ -7,7 +7,7 @@ const callers: readonly Mutant[] = [
     name: 'gossip-takes-node',
     bug: 'a member gets the name or the id of a failed node without a token for it',
     test: 'test/server/rpc/caller.test.ts',
-    file: 'server/leader/leader-tasks.ts',
+    file: 'server/leader-tasks.ts',
     from: 'Boolean(limits.acl)',
     to: 'false',
   },
@@ -182,7 +182,7 @@ const checks: readonly Mutant[] = [
   {
     name: 'forged-maintenance-type',
     bug: 'any check may have the type `maintenance`',
-    test: 'test/server/fsm/commands/full-sync.test.ts',
+    test: 'test/server/fsm/catalog/full-sync.test.ts',
     file: 'proto/schema/built-in-checks.ts',
     from: "type === 'maintenance' && !isMaintenanceId(id)",
     to: 'false',

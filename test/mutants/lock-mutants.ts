@@ -1,8 +1,8 @@
 /** Bugs in keys, transactions, sessions and locks. */
 import type { Mutant } from './mutant.ts';
 
-const transaction = 'server/kv/transaction.ts';
-const sessions = 'server/kv/sessions.ts';
+const transaction = 'server/fsm/kv/transaction.ts';
+const sessions = 'server/fsm/kv/sessions.ts';
 const expiry = 'server/leader/session-expiry.ts';
 const test = 'test/sim/system/sessions.test.ts';
 
@@ -115,7 +115,7 @@ export const lockMutants: readonly Mutant[] = [
     name: 'lock-delay-lost-with-leader',
     bug: 'a new leader forgets the lock delays',
     locks: 'one holder',
-    file: 'server/kv/state.ts',
+    file: 'server/fsm/kv/state.ts',
     from: 'return term === now.term && endMs <= now.elapsedMs;',
     to: 'return term !== 0 && (term !== now.term || endMs <= now.elapsedMs);',
   },
@@ -147,7 +147,7 @@ export const lockMutants: readonly Mutant[] = [
     name: 'deletion-wakes-nobody',
     bug: 'a blocking query does not return when its key is deleted',
     locks: 'blocking query',
-    file: 'server/kv/key-store.ts',
+    file: 'server/fsm/kv/key-store.ts',
     from: '      indexes.wake(keyTopic(key));',
     to: 'if (after) indexes.wake(keyTopic(key));',
   },
@@ -178,7 +178,7 @@ export const lockMutants: readonly Mutant[] = [
   {
     name: 'restart-leaves-no-time-for-checks',
     bug: 'a session ends when its agent is back in time but has not registered its checks yet',
-    test: 'test/server/kv/sessions.test.ts',
+    test: 'test/server/fsm/kv/sessions.test.ts',
     file: sessions,
     from: "event.Kind === 'node.joined'",
     to: 'false',

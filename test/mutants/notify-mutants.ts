@@ -33,7 +33,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'silence-ignored',
     bug: 'silenced problems are notified',
-    file: 'server/fsm/planned-suppression.ts',
+    file: 'server/fsm/silences/planned-suppression.ts',
     from: '(silence) => activeUntil(silence, nowMs))',
     to: '() => null)',
   },

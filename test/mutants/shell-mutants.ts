@@ -82,7 +82,7 @@ export const shellMutants: readonly Mutant[] = [
   {
     name: 'apply-journal-records-twice',
     bug: 'repeated journal records are applied again',
-    file: 'server/fsm/commands/journal.ts',
+    file: 'server/fsm/catalog/journal.ts',
     from: 'if (record.revision <= revision || revisionBefore(record) > revision) continue;',
     to: 'if (revisionBefore(record) > revision) continue;',
   },

@@ -8,14 +8,14 @@ import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
 import { runAtOnce } from '../../proto/slices/scheduler.ts';
-import { commandOf, planApply } from '../../server/applied/plan.ts';
+import { commandOf, planApply } from '../../server/fleet/plan.ts';
 import type { CommandBody } from '../../server/fsm/command.ts';
 import { type CommandResultOf, encodeCommand } from '../../server/fsm/command.ts';
 import { Fsm } from '../../server/fsm/fsm.ts';
 import type { CommandResult } from '../../server/fsm/outcome.ts';
 import { catalogRead } from '../../server/reads/catalog.ts';
 import { resultOf } from '../../server/reads/read.ts';
-import { type Definitions, sourcesOf } from './applied/sources.ts';
+import { type Definitions, sourcesOf } from './fleet/sources.ts';
 
 export const startMs = Date.parse('2026-11-22T03:12:00.000Z');
 
@@ -74,9 +74,9 @@ export class FsmHarness {
   }
 
   /** As `rollcall apply`. Throws what the leader would refuse before it proposes. */
-  define(definitions: Definitions, prune = false): CommandResultOf<'applied.put'> {
+  define(definitions: Definitions, prune = false): CommandResultOf<'fleet.put'> {
     const plan = runAtOnce(planApply(this.fsm.state, sourcesOf(definitions), prune));
-    return this.commit({ kind: 'applied.put', v: 1, ...commandOf(plan, { by: 'ann', token: '' }, 'dc1') });
+    return this.commit({ kind: 'fleet.put', v: 1, ...commandOf(plan, { by: 'ann', token: '' }, 'dc1') });
   }
 
   #append(kind: 'command' | 'membership' | 'noop', data: Uint8Array): CommandResult | null {

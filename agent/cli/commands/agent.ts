@@ -17,7 +17,7 @@ export function command(io: Io): Command {
     // The agent's code is loaded while a child process reads the configuration.
     const [{ config }, { runAgent }] = await Promise.all([
       loadOrExit(request, io),
-      import('../daemon/run-agent.ts'),
+      import('../../daemon/run-agent.ts'),
     ]);
     await runAgent(config, () => loadConfigInChild(request));
   });

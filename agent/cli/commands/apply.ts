@@ -4,9 +4,9 @@ import { Command } from 'commander';
 import { redactor } from '../../../proto/text/redact.ts';
 import { credentialsIn } from '../../../proto/text/secrets.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
-import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
+import { readFleetFiles } from '../../config/definitions/fleet-files.ts';
 import { formatProblem } from '../../config/problems.ts';
-import type { ApiApplied } from '../../http/applied/apply-schemas.ts';
+import type { ApiApplyResult } from '../../http/fleet/apply-schemas.ts';
 import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
@@ -17,7 +17,7 @@ interface Options extends SharedOptions {
   readonly by?: string;
 }
 
-type Change = ApiApplied['Changes'][number];
+type Change = ApiApplyResult['Changes'][number];
 
 export function command(io: Io): Command {
   return withAgent(new Command())
@@ -26,7 +26,7 @@ export function command(io: Io): Command {
     .option('--prune', 'remove all stored definitions that these files do not have')
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .action(async (paths: string[], options: Options) => {
-      const { definitions, problems } = await readAppliedFiles(paths);
+      const { definitions, problems } = await readFleetFiles(paths);
       for (const problem of problems) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
       if (problems.some(({ level }) => level === 'error')) throw new Exit(exitFailed, 'nothing was applied');
       if (Object.keys(definitions).length === 0) {
@@ -41,7 +41,7 @@ export function command(io: Io): Command {
         prune: options.prune ? '' : undefined,
         by: options.by ?? userName(io),
       };
-      const answer = parseJson<ApiApplied>(
+      const answer = parseJson<ApiApplyResult>(
         await api.put('/v1/apply', query, JSON.stringify(definitions)),
         api.base,
       );
@@ -99,7 +99,7 @@ function shown(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-function summary({ Changes, Unchanged, Offset }: ApiApplied, { dryRun }: Options): string {
+function summary({ Changes, Unchanged, Offset }: ApiApplyResult, { dryRun }: Options): string {
   const count = (action: Change['Action']) => Changes.filter(({ Action }) => Action === action).length;
   if (Changes.length === 0) return `No differences (${Unchanged} unchanged).`;
   if (dryRun) {

@@ -15,11 +15,13 @@ import { formatAddress } from '../../../proto/text/address.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
 import { loadConfig } from '../../config/load.ts';
+import { isCertificateFor } from '../../daemon/own-certificate.ts';
 import { examineReachability } from '../../doctor/reachability.ts';
 import { enrollCopy, moveToNewCluster, otherNameAdvice } from '../../enrollment/advice.ts';
 import { askToRejoin } from '../../enrollment/ask-to-rejoin.ts';
 import { isDue, validityOf } from '../../enrollment/renewal.ts';
 import { formatServerList } from '../../enrollment/server-list.ts';
+import { selfSign } from '../../enrollment/x509.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
 import { durationMs } from '../common-options.ts';
 import { type Cluster, findCluster, requestEnrollment } from '../enrollment/ask-servers.ts';
@@ -31,9 +33,7 @@ import {
   tokenAdvice,
   withHostOptions,
 } from '../enrollment/host-options.ts';
-import { isCertificateFor } from '../enrollment/own-certificate.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
-import { selfSign } from '../tls/x509.ts';
 
 interface Options extends HostOptions {
   readonly tokenFile?: string;

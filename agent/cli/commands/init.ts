@@ -11,9 +11,11 @@ import { hostRandom } from '../../../proto/host-random.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { addressToSave, savedAddressPath } from '../../address/saved-address.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
+import { type InitFile, initialServerUses, loadAuthority } from '../../daemon/authority.ts';
+import { publicKeyOf } from '../../daemon/own-certificate.ts';
+import { createCa } from '../../enrollment/x509.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
-import { type InitFile, initialServerUses, loadAuthority } from '../enrollment/authority.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import {
   addressAdvice,
@@ -23,9 +25,7 @@ import {
   tokenAdvice,
   withHostOptions,
 } from '../enrollment/host-options.ts';
-import { publicKeyOf } from '../enrollment/own-certificate.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
-import { createCa } from '../tls/x509.ts';
 
 interface Options extends HostOptions, Pick<SharedOptions, 'format'> {
   readonly datacenter?: string;

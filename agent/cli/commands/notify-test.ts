@@ -16,8 +16,8 @@ import { loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
 import { toPlain, valueAt } from '../../config/sources/source-tree.ts';
+import { realReceiverHost } from '../../daemon/receiver-host.ts';
 import { collect, printJson, type SharedOptions, userName, withFormat } from '../common-options.ts';
-import { realReceiverHost } from '../daemon/receiver-host.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {

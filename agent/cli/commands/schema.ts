@@ -2,7 +2,7 @@
 
 import { Argument, Command } from 'commander';
 import { z } from 'zod';
-import { appliedInputs } from '../../../proto/schema/definitions/applied.ts';
+import { fleetInputs } from '../../../proto/schema/definitions/fleet.ts';
 import { checkInput, serviceInput } from '../../../proto/schema/definitions.ts';
 import { healthEvent, streamRecord } from '../../../proto/schema/event.ts';
 import { localEvent } from '../../../proto/schema/local-event.ts';
@@ -54,11 +54,11 @@ const applyFile = fileKeys
   .partial()
   .pick({ defaults: true, templates: true })
   .extend({
-    fleet_checks: z.array(appliedInputs.fleet_checks.extend(inFiles)).optional(),
+    fleet_checks: z.array(fleetInputs.fleet_checks.extend(inFiles)).optional(),
     targets: z
-      .array(appliedInputs.targets.extend({ for_each: inFiles.for_each, checks: z.array(checkInFile) }))
+      .array(fleetInputs.targets.extend({ for_each: inFiles.for_each, checks: z.array(checkInFile) }))
       .optional(),
-    cron_jobs: z.array(appliedInputs.cron_jobs.extend({ for_each: inFiles.for_each })).optional(),
+    cron_jobs: z.array(fleetInputs.cron_jobs.extend({ for_each: inFiles.for_each })).optional(),
   });
 
 export function command(io: Io): Command {

@@ -1,6 +1,6 @@
 /** `rollcall targets [NAME]`: the status of each target, and what its agents see. */
 import { Command } from 'commander';
-import type { ApiTarget } from '../../http/applied/targets-schemas.ts';
+import type { ApiTarget } from '../../http/fleet/targets-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { parseJson, pathSegment } from '../http-api.ts';
 import { printTable } from '../output/table.ts';

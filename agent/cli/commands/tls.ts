@@ -6,9 +6,14 @@ import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { serverNameOf } from '../../../proto/rpc/tls.ts';
+import {
+  type CertificateAuthority,
+  createCa,
+  issueCertificate,
+  type KeyPair,
+} from '../../enrollment/x509.ts';
 import { collect, wholeNumber } from '../common-options.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
-import { type CertificateAuthority, createCa, issueCertificate, type KeyPair } from '../tls/x509.ts';
 
 interface CertOptions {
   readonly server?: boolean;

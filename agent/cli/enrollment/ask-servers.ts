@@ -18,8 +18,8 @@ import {
   verifying,
   withServer,
 } from '../../enrollment/connect.ts';
+import type { KeyPair } from '../../enrollment/x509.ts';
 import { shortDuration } from '../output/age.ts';
-import type { KeyPair } from '../tls/x509.ts';
 
 export interface Cluster {
   /** PEM. It has the fingerprint of the token. */

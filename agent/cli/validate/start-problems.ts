@@ -11,14 +11,14 @@ import { inspectDataDir, subfolders } from '../../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { type Problem, Problems } from '../../config/problems.ts';
 import { type ReadText, readText } from '../../config/sources/files.ts';
+import { loadAuthority } from '../../daemon/authority.ts';
+import { openOwnCertificate } from '../../daemon/own-certificate.ts';
+import { TlsReloader } from '../../daemon/tls-reloader.ts';
 import { savedKeys } from '../../doctor/diagnose.ts';
 import { listenProblems } from '../../doctor/ports.ts';
 import { existingFolder } from '../../doctor/rights.ts';
 import { RealDisk } from '../../host/disk.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
-import { TlsReloader } from '../daemon/tls-reloader.ts';
-import { loadAuthority } from '../enrollment/authority.ts';
-import { openOwnCertificate } from '../enrollment/own-certificate.ts';
 import { hostOfService } from './as-service.ts';
 import type { ServiceUnit } from './service-unit.ts';
 

@@ -1,6 +1,6 @@
 /** Translates one endpoint of Gatus to a target, or an external one to a cron job. */
 import type { z } from 'zod';
-import { type AppliedKind, parseApplied } from '../../../proto/schema/definitions/applied.ts';
+import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { formatPath, type Path } from '../sources/source-tree.ts';
@@ -195,9 +195,9 @@ function alertsOf({ alerts = [] }: Endpoint, defaultAlerts: DefaultAlerts): Aler
 }
 
 /** Without the keys that are not set. Throws `Untranslatable` if `rollcall apply` would refuse it. */
-function validated(kind: AppliedKind, keys: Keys, notes: Notes): Keys {
+function validated(kind: FleetKind, keys: Keys, notes: Notes): Keys {
   const written: Keys = JSON.parse(JSON.stringify(keys));
-  const parsed = parseApplied(kind, { name: longestName, ...written });
+  const parsed = parseFleetDefinition(kind, { name: longestName, ...written });
   const texts = (parsed.ok ? parsed.warnings : parsed.errors).map(
     ({ path, message }) => `${formatPath(path) || 'it'} ${message}`,
   );

@@ -1,5 +1,5 @@
 /** Gatus replaces `$NAME` and `${NAME}` everywhere in its files, and `$$` with `$`. */
-import { referencesIn } from '../../../proto/schema/applied-rights.ts';
+import { referencesIn } from '../../../proto/schema/fleet-rights.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { Untranslatable } from './condition.ts';
 

@@ -1,7 +1,7 @@
 /** Settings that apply to all checks. */
 
 import { z } from 'zod';
-import { appliedRights, defaultAppliedPolicy } from '../../../proto/schema/applied-rights.ts';
+import { defaultFleetPolicy, fleetRights } from '../../../proto/schema/fleet-rights.ts';
 import { block, combined, setting, value } from '../setting.ts';
 import { integer } from './value-types.ts';
 
@@ -29,13 +29,13 @@ export const checkSettings = {
         key: 'applied_checks.enabled',
         description: 'With false, this host refuses all fleet checks, and checks no targets.',
         schema: z.boolean(),
-        default: defaultAppliedPolicy.enabled,
+        default: defaultFleetPolicy.enabled,
       }),
       allow: value({
         key: 'applied_checks.allow',
         description:
           'What applied checks may use; default: none of these. With `programs` or `docker`, every token with `operator:write` can run programs on this host.',
-        schema: z.array(z.enum(appliedRights)),
+        schema: z.array(z.enum(fleetRights)),
         convert: (rights): readonly string[] => [...new Set(rights)].sort(),
       }),
     }),

@@ -1,5 +1,5 @@
 /** Recognizes files that are not configuration, so that one error says so instead of one per key. */
-import { appliedKinds } from '../../../proto/schema/constants.ts';
+import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { SourceObject } from './source-tree.ts';
 
@@ -22,7 +22,7 @@ interface ForeignFile {
  */
 export function describeForeignFile(file: SourceObject, known: ReadonlySet<string>): ForeignFile | null {
   const keys = [...file.entries.keys()].map((key) => key.toLowerCase());
-  const applied = appliedKinds.find((kind) => keys.includes(kind));
+  const applied = fleetKinds.find((kind) => keys.includes(kind));
   if (applied !== undefined) {
     return {
       message: `${applied} are not configuration of an agent: put them into a file for \`rollcall apply\``,

@@ -1,4 +1,4 @@
-/** `/v1/session/…`. When a session ends is in `server/kv/sessions.ts`. */
+/** `/v1/session/…`. When a session ends is in `server/fsm/kv/sessions.ts`. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { SessionQuery, SessionRow } from '../../../proto/rpc.ts';

@@ -64,11 +64,11 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
           <Actions
             node={node}
             check={id}
-            canRun={hasRuns(check) && check.NodeState === 'alive' && !check.AppliedAs}
+            canRun={hasRuns(check) && check.NodeState === 'alive' && !check.FleetNodeKind}
           />
           <NewestOutput check={check} />
           {check.Notes !== '' && <p>{check.Notes}</p>}
-          {check.AppliedAs === 'targets' && <TargetAgents target={node} check={id} />}
+          {check.FleetNodeKind === 'targets' && <TargetAgents target={node} check={id} />}
           <Values checks={[check]} />
         </>
       )}

@@ -1,5 +1,5 @@
 /** What each agent sees of a target. An agent that differs from the majority causes no event, so this is where it shows. */
-import type { ApiTarget } from '../../http/applied/targets-schemas.ts';
+import type { ApiTarget } from '../../http/fleet/targets-schemas.ts';
 import { usePolled } from '../data/polled.ts';
 import { nodeHref } from '../route.ts';
 import { Status } from './status.tsx';

@@ -1,8 +1,8 @@
 /** Who has acknowledged which failure. An acknowledged failure is not repeated or escalated. */
 import { z } from 'zod';
-import type { ProblemsState } from '../../problems/state.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
+import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable } from '../table.ts';
 
 const acknowledgement = z.object({

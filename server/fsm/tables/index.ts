@@ -1,26 +1,26 @@
 /** All tables. The state, the commands and the snapshot follow from this list. */
 
+import { aclTable } from '../acl/table.ts';
+import { availabilityTable } from '../availability/table.ts';
+import { catalogTable } from '../catalog/table.ts';
+import { enrollmentTable } from '../enrollment/table.ts';
+import { fleetTable } from '../fleet/table.ts';
+import { sessionsTable } from '../kv/sessions-table.ts';
+import { keysTable } from '../kv/table.ts';
+import { problemsTable } from '../problems/table.ts';
+import { silencesTable } from '../silences/table.ts';
 import { acknowledgementsTable } from './acknowledgements.ts';
-import { aclTable } from './acl.ts';
-import { appliedTable } from './applied.ts';
 import { autopilotTable } from './autopilot.ts';
-import { availabilityTable } from './availability.ts';
-import { catalogTable } from './catalog.ts';
 import { clusterTable } from './cluster.ts';
 import { cursorsTable } from './cursors.ts';
-import { enrollmentTable } from './enrollment.ts';
 import { eventsTable } from './events.ts';
 import { idempotencyTable } from './idempotency.ts';
-import { keysTable } from './keys.ts';
 import { linkKeyTable } from './link-key.ts';
 import { nodeExitsTable } from './node-exits.ts';
 import { notifyTable } from './notify.ts';
 import { outagesTable } from './outages.ts';
-import { problemsTable } from './problems.ts';
 import { restoreTable } from './restore.ts';
 import { serverWarningsTable } from './server-warnings.ts';
-import { sessionsTable } from './sessions.ts';
-import { silencesTable } from './silences.ts';
 
 /** Tables are saved, are restored and get events in this order. */
 export const tableList = [
@@ -43,7 +43,7 @@ export const tableList = [
   sessionsTable,
   keysTable,
   problemsTable,
-  appliedTable,
+  fleetTable,
   availabilityTable,
   restoreTable,
 ] as const;

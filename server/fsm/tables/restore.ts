@@ -11,9 +11,9 @@ import { assert } from '../../../proto/assert.ts';
 import { decode } from '../../../proto/codec.ts';
 import type { KeyRow } from '../../../proto/rpc.ts';
 import { keyRow } from '../../../proto/schema/rpc/kv.ts';
-import { KeyStore } from '../../kv/key-store.ts';
 import type { Change } from '../change.ts';
 import type { StateHead, StateRecord } from '../core-state.ts';
+import { KeyStore } from '../kv/key-store.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 

@@ -67,12 +67,12 @@ function canJoin({ staysAcknowledged }: ReceiverInput, { kind, members }: Incide
 }
 
 function batchByRoute(receiver: ReceiverInput, byLane: ReadonlyMap<string, Incident[]>, news: News): Batch {
-  const { problem, severity, target, known } = news;
+  const { problem, severity, recipient, known } = news;
   if (known !== undefined) {
     const { kind, lane, scope } = known.incident;
     return { kind, lane, scope, news: [news], incident: known.incident };
   }
-  const group = receiver.ungrouped ? null : target.route.group;
+  const group = receiver.ungrouped ? null : recipient.route.group;
   const lane = group === null ? problem.key : groupOf(group, problem, severity);
   return {
     kind: group === null ? 'single' : 'group',
@@ -92,7 +92,7 @@ function merged(batches: readonly Batch[]): Batch[] {
 }
 
 function groupReadyMs({ kind, incident, news }: Batch): number {
-  return earliest(news, ({ atMs, target: { route } }) => {
+  return earliest(news, ({ atMs, recipient: { route } }) => {
     if (kind === 'single') return atMs;
     if (incident === undefined) return atMs + route.groupWaitMs;
     if (kind !== 'group') return Math.max(atMs, incident.notifiedMs + burstMs);
@@ -139,7 +139,7 @@ function afterBurst(
   const continued = combined.filter(({ notifiedMs }) => firstMs - notifiedMs < burstMs);
   const isReported = continued.some(({ number }) => number >= longHold.afterNumber);
   const limitMs = Math.max(
-    earliest(news, ({ atMs, target }) => atMs + holdMs - Math.min(target.delayMs, defaultDelayMs)),
+    earliest(news, ({ atMs, recipient }) => atMs + holdMs - Math.min(recipient.delayMs, defaultDelayMs)),
     isReported ? firstMs + Math.min(count * longHold.perNodeMs, longHold.maxMs) : 0,
   );
   if (!pass.hasReached(Math.min(endMs, limitMs))) return [];

@@ -2,7 +2,7 @@
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { earliest, never } from '../now.ts';
-import { activeTargets, defaultDelayMs, type Target, waitMsOf } from '../routing.ts';
+import { activeRecipients, defaultDelayMs, type Recipient, waitMsOf } from '../routing.ts';
 import { hasParent } from '../suppression/dependencies.ts';
 import type { Membership, Pass } from './pass.ts';
 import type { Due, Progress } from './types.ts';
@@ -17,7 +17,7 @@ export interface News {
   readonly problem: Problem;
   /** Worse than that of the problem if it has improved before it could be notified. */
   readonly severity: Severity;
-  readonly target: Target;
+  readonly recipient: Recipient;
   /** Cluster time since which it is due. */
   readonly atMs: number;
   /** Set if the receiver knows it as a warning, or as acknowledged. */
@@ -88,7 +88,7 @@ export function findNews(
       severity,
       atMs,
       known,
-      target: pass.target(problem, receiver, severity)!,
+      recipient: pass.recipient(problem, receiver, severity)!,
     });
   }
   return { news: [...news.values()], times };
@@ -146,20 +146,20 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: Membersh
 
 /** Cluster time from which the receiver should know the problem with this severity; `never` if waiting is not enough. */
 export function readyMsOf(pass: Pass, problem: Problem, receiver: string, severity: Severity): number {
-  const target = pass.target(problem, receiver, severity);
+  const recipient = pass.recipient(problem, receiver, severity);
   const progress = pass.progress.get(problem.id);
-  if (target === undefined || progress?.suppressedBy !== null) return never;
-  if (pass.acknowledgedBy(problem) !== null || notifiedCause(pass, problem, target) !== undefined)
+  if (recipient === undefined || progress?.suppressedBy !== null) return never;
+  if (pass.acknowledgedBy(problem) !== null || notifiedCause(pass, problem, recipient) !== undefined)
     return never;
   // Its instances are gone or in maintenance. What is still wrong with them is a problem of its own.
   if (problem.kind === 'service' && problem.paused !== '') return never;
-  const { route, escalatesAfterMs } = target;
+  const { route, escalatesAfterMs } = recipient;
   const isCurrent = problem.ended === null && severity === problem.severity;
   // Nobody could have acknowledged a failure that was over before it was notified.
   if (escalatesAfterMs > 0 && !isCurrent && !wasDue(pass, problem, receiver)) return never;
   const leftMs = Math.max(
-    delayLeftMs(pass, problem, target, severity) + (isCurrent ? 0 : route.groupWaitMs),
-    stoppingLeftMs(pass, problem, target),
+    delayLeftMs(pass, problem, recipient, severity) + (isCurrent ? 0 : route.groupWaitMs),
+    stoppingLeftMs(pass, problem, recipient),
   );
   const lastedMs = leftMs > 0 && problem.paused !== '' ? never : pass.now.elapsedMs + leftMs;
   // An incident that stays open escalates, however short each of its failures is.
@@ -171,7 +171,7 @@ export function readyMsOf(pass: Pass, problem: Problem, receiver: string, severi
 }
 
 /** Earlier failures have used up the delay, but the newest one may be a part of stopping the instance. */
-function stoppingLeftMs(pass: Pass, problem: Problem, { receiver, delayMs }: Target): number {
+function stoppingLeftMs(pass: Pass, problem: Problem, { receiver, delayMs }: Recipient): number {
   const { failingMs, earlierMs } = problem;
   if (earlierMs === 0 || wasDue(pass, problem, receiver)) return -never;
   return Math.min(delayMs, defaultDelayMs) - (failingMs - earlierMs);
@@ -182,8 +182,8 @@ function wasDue({ before }: Pass, { id }: Problem, receiver: string): boolean {
 }
 
 /** How much longer the problem has to last. Its time as a warning counts only for a route that also selects warnings. */
-function delayLeftMs(pass: Pass, problem: Problem, target: Target, severity: Severity): number {
-  const { route, delayMs, escalatesAfterMs } = target;
+function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severity: Severity): number {
+  const { route, delayMs, escalatesAfterMs } = recipient;
   const { failingMs, criticalMs } = problem;
   const waitsForParent =
     problem.ended === null && problem.paused === '' && hasParent(pass.input.state.catalog, problem);
@@ -195,21 +195,21 @@ function delayLeftMs(pass: Pass, problem: Problem, target: Target, severity: Sev
 }
 
 /** A cause of a service's problem that the receiver gets no later. A route that asks for services gets both. */
-export function notifiedCause(pass: Pass, problem: Problem, target: Target): Problem | undefined {
+export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient): Problem | undefined {
   if (problem.causes.length === 0) return undefined;
-  const targets = activeTargets(pass.targets(problem), target.receiver, pass.now.wallMs);
-  if (targets.some(({ route }) => route.match.kind !== undefined)) return undefined;
+  const recipients = activeRecipients(pass.recipients(problem), recipient.receiver, pass.now.wallMs);
+  if (recipients.some(({ route }) => route.match.kind !== undefined)) return undefined;
   return decisiveCauses(pass, problem).find((cause) => {
     const isOver = problem.ended !== null;
-    const other = pass.target(cause, target.receiver, isOver ? 'critical' : cause.severity);
-    if (other === undefined || waitMsOf(other) > waitMsOf(target)) return false;
-    if (isOver || pass.memberships(cause).some(({ incident }) => incident.receiver === target.receiver))
+    const other = pass.recipient(cause, recipient.receiver, isOver ? 'critical' : cause.severity);
+    if (other === undefined || waitMsOf(other) > waitMsOf(recipient)) return false;
+    if (isOver || pass.memberships(cause).some(({ incident }) => incident.receiver === recipient.receiver))
       return true;
     if (cause.ended !== null || cause.paused !== '' || pass.suppression(cause) !== null) return false;
     // It may be a part of stopping the instance.
     if (!pass.hasReached(pass.now.elapsedMs + defaultDelayMs - cause.failingMs)) return true;
     // Causes can follow each other so that none of them outlasts its delay.
-    const ownLeftMs = Math.max(0, delayLeftMs(pass, problem, target, 'critical'));
+    const ownLeftMs = Math.max(0, delayLeftMs(pass, problem, recipient, 'critical'));
     return delayLeftMs(pass, cause, other, cause.severity) <= ownLeftMs + beforeParentMs;
   });
 }

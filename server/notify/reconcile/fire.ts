@@ -42,7 +42,7 @@ function rareFirst(news: readonly News[]): News[] {
 }
 
 function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: News): Member {
-  const { problem, severity, target, known } = news;
+  const { problem, severity, recipient, known } = news;
   const progress = pass.progress.get(problem.id)!;
   const due = progress.due.map((each) =>
     each.receiver === receiver.name ? { ...each, isNotified: true } : each,
@@ -62,8 +62,8 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
     notifiedOffset: pass.input.state.events.last,
     isAcknowledged: false,
     flapping:
-      isFlapping && target.route.flapping && !receiver.ungrouped && kind !== 'combined' ? 'yes' : 'no',
-    notifiesEnd: target.route.resolved,
+      isFlapping && recipient.route.flapping && !receiver.ungrouped && kind !== 'combined' ? 'yes' : 'no',
+    notifiesEnd: recipient.route.resolved,
   };
 }
 
@@ -78,8 +78,8 @@ function restOfOutage(
   return [...pass.newest.values()].flatMap((problem) => {
     const { key, severity, ended } = problem;
     if (ended !== null || severity !== 'critical' || keys.has(key)) return [];
-    const target = pass.target(problem, receiver);
-    if (target === undefined || outageOf(pass.input.state, problem)?.scope !== scope) return [];
+    const recipient = pass.recipient(problem, receiver);
+    if (recipient === undefined || outageOf(pass.input.state, problem)?.scope !== scope) return [];
     const all = pass.memberships(problem).filter((each) => each.incident.receiver === receiver);
     if (all.some((each) => each.incident.scope !== '')) return [];
     const [known] = all;
@@ -88,9 +88,9 @@ function restOfOutage(
       suppression?.parent?.isSilenced === false && suppression.parent.node !== problem.node;
     const isListed =
       known === undefined
-        ? isConsequence && problem.failingMs >= target.delayMs + target.escalatesAfterMs
+        ? isConsequence && problem.failingMs >= recipient.delayMs + recipient.escalatesAfterMs
         : incident?.scope !== scope && (suppression === null || isConsequence);
-    return isListed ? [{ problem, severity, target, known, atMs: pass.now.elapsedMs }] : [];
+    return isListed ? [{ problem, severity, recipient, known, atMs: pass.now.elapsedMs }] : [];
   });
 }
 

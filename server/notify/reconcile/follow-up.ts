@@ -2,7 +2,7 @@
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
-import { activeTargets } from '../routing.ts';
+import { activeRecipients } from '../routing.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { stillFailingText } from '../text/context-text.ts';
 import { alertOf, asListed, contentOf, failingContent, noticeOf, notify, shortOutput } from './content.ts';
@@ -45,7 +45,8 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   const problem = continues && newest?.ended === null && !newest.isStarting ? newest : own;
   // For example, it is a warning now, and the receiver gets only critical problems.
   const isSelected = (open: Problem) =>
-    open.severity === member.severity || pass.targets(open).some((target) => target.receiver === receiver);
+    open.severity === member.severity ||
+    pass.recipients(open).some((recipient) => recipient.receiver === receiver);
   const current = problem?.ended === null && isSelected(problem) ? problem.severity : null;
   if (current === member.current && problem === undefined) return member;
   const status = problem?.ended?.status ?? problem?.status ?? '';
@@ -132,7 +133,7 @@ function resolvePartly(
   failing: readonly Member[],
 ): Incident | null {
   if (recovered.length === 0 || failing.length === 0) return null;
-  const route = pass.target(problemOf(pass, failing[0]!), incident.receiver)?.route;
+  const route = pass.recipient(problemOf(pass, failing[0]!), incident.receiver)?.route;
   const intervalMs = (incident.kind === 'group' && route?.groupIntervalMs) || combinedIntervalMs;
   const times = recovered.map(({ changedMs }) => changedMs);
   const dueMs = Math.min(
@@ -178,8 +179,8 @@ function correct(pass: Pass, incident: Incident, failing: readonly Member[]): In
     const hasImproved = severity === 'critical' && current === 'warning';
     if (!hasImproved && !(flapping === 'yes' && severity === current)) return false;
     const problem = problemOf(pass, member);
-    const hasRoute = pass.targets(problem).some(({ receiver }) => receiver === incident.receiver);
-    const isOutsideHours = hasRoute && pass.target(problem, incident.receiver) === undefined;
+    const hasRoute = pass.recipients(problem).some(({ receiver }) => receiver === incident.receiver);
+    const isOutsideHours = hasRoute && pass.recipient(problem, incident.receiver) === undefined;
     if (!needsAttention(pass, member) || isOutsideHours) return false;
     return pass.hasReached(
       Math.max(changedMs + (hasImproved ? improvedMs : lastingMs), incident.notifiedMs + improvedMs),
@@ -198,9 +199,13 @@ function correct(pass: Pass, incident: Incident, failing: readonly Member[]): In
 function repeat(pass: Pass, incident: Incident, failing: readonly Member[]): Incident | null {
   const intervalMs = earliest(failing, (member) => {
     if (!needsAttention(pass, member)) return never;
-    const targets = activeTargets(pass.targets(problemOf(pass, member)), incident.receiver, pass.now.wallMs);
-    const direct = targets.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
-    const first = pass.target(problemOf(pass, member), incident.receiver);
+    const recipients = activeRecipients(
+      pass.recipients(problemOf(pass, member)),
+      incident.receiver,
+      pass.now.wallMs,
+    );
+    const direct = recipients.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
+    const first = pass.recipient(problemOf(pass, member), incident.receiver);
     return Math.min(direct?.route.repeatMs ?? never, first?.route.repeatMs ?? never);
   });
   if (!pass.hasReached(incident.notifiedMs + intervalMs)) return null;

@@ -3,7 +3,7 @@ import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { earliest, type Now, never } from '../now.ts';
-import { activeTarget, defaultDelayMs, type Target, targetsOf } from '../routing.ts';
+import { activeRecipient, defaultDelayMs, type Recipient, recipientsOf } from '../routing.ts';
 import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
 import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/suppression.ts';
 import type { NewNotice, Notified, Progress, ReconcileInput } from './types.ts';
@@ -27,7 +27,10 @@ export class Pass {
   readonly refreshes: NewNotice[] = [];
   dueMs = never;
   readonly #memberships: ReadonlyMap<string, readonly Membership[]>;
-  readonly #targets = { warning: new Map<Problem, Target[]>(), critical: new Map<Problem, Target[]>() };
+  readonly #recipients = {
+    warning: new Map<Problem, Recipient[]>(),
+    critical: new Map<Problem, Recipient[]>(),
+  };
   readonly #suppressions = new Map<Problem, Suppression | null>();
   /** By service name: the checks that were deregistered in their start period. */
   readonly #failedStarts: ReadonlyMap<string, readonly Problem[]>;
@@ -56,14 +59,14 @@ export class Pass {
     return false;
   }
 
-  targets(problem: Problem, severity = problem.severity): readonly Target[] {
-    const known = this.#targets[severity];
-    if (!known.has(problem)) known.set(problem, targetsOf(this.input.config.routes, problem, severity));
+  recipients(problem: Problem, severity = problem.severity): readonly Recipient[] {
+    const known = this.#recipients[severity];
+    if (!known.has(problem)) known.set(problem, recipientsOf(this.input.config.routes, problem, severity));
     return known.get(problem)!;
   }
 
-  target(problem: Problem, receiver: string, severity?: Severity): Target | undefined {
-    return activeTarget(this.targets(problem, severity), receiver, this.now.wallMs);
+  recipient(problem: Problem, receiver: string, severity?: Severity): Recipient | undefined {
+    return activeRecipient(this.recipients(problem, severity), receiver, this.now.wallMs);
   }
 
   /** The open incidents of all receivers that had this node, check or service before this call. */

@@ -2,7 +2,7 @@
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
-import { maintenanceOf } from '../../fsm/planned-suppression.ts';
+import { maintenanceOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
 
 /** Key in the metadata of a node: names of nodes that it depends on, separated by commas. */

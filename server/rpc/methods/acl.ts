@@ -9,7 +9,7 @@ import { makeUuid } from '../../../proto/text/uuid.ts';
 import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import { requireInitialized } from '../../enrollment/authority.ts';
-import type { AclState } from '../../fsm/acl-state.ts';
+import type { AclState } from '../../fsm/acl/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 

@@ -77,12 +77,12 @@ export const agentMethods = defineMethods(agentRpc, {
   'agent.maintenance': {
     access: requireOperator,
     // Only the catalog has the maintenance mode of a node without an agent.
-    runsOn: (params, request) => (isAppliedNode(params, request) ? 'leader' : 'any'),
+    runsOn: (params, request) => (isFleetNode(params, request) ? 'leader' : 'any'),
     idempotency: 'idempotent',
     handle: async (params, request) => {
-      if (!isAppliedNode(params, request)) return passOn('agent.maintenance', params, request);
+      if (!isFleetNode(params, request)) return passOn('agent.maintenance', params, request);
       const { node, enable, reason } = params;
-      await request.consensus.raftNode.propose({ kind: 'applied.maintenance', v: 1, node, enable, reason });
+      await request.consensus.raftNode.propose({ kind: 'fleet.maintenance', v: 1, node, enable, reason });
       return {};
     },
   },
@@ -159,7 +159,7 @@ async function firstOf<Answer>(asked: ReadonlyArray<Promise<Answer>>, node: stri
   }
 }
 
-function isAppliedNode(
+function isFleetNode(
   { node, service }: { node: string; service: string },
   { consensus }: MethodRequest,
 ): boolean {

@@ -1,7 +1,7 @@
 /** Reads the recorded availability. */
 import { availabilityRpc } from '../../../proto/schema/rpc/availability.ts';
 import { runSliced, runStep } from '../../../proto/slices/scheduler.ts';
-import { readAvailability, readReport } from '../../availability/read.ts';
+import { readAvailability, readReport } from '../../fsm/availability/read.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 
 /** The leader's clock gives the times. Without a leader, any server answers, and the time since then is unknown. */

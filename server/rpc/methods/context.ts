@@ -13,7 +13,7 @@ import type { ForwardToLeader } from '../../consensus/forward-to-leader.ts';
 import type { Authority } from '../../enrollment/authority.ts';
 import type { GossipView } from '../../gossip-view.ts';
 import type { AgentConnection } from '../../host.ts';
-import type { LeaderTasks } from '../../leader/leader-tasks.ts';
+import type { LeaderTasks } from '../../leader-tasks.ts';
 import type { LeaderPeriods } from '../../liveness/leader-periods.ts';
 import type { NotifyPorts } from '../../notify/notify-task.ts';
 import type { ServerMonitor } from '../../self-monitoring/server-monitor.ts';

@@ -9,7 +9,7 @@ import {
   listedHostsMax,
 } from '../../../proto/schema/rpc/enrollment.ts';
 import { type Authority, makeAccessorIds, requireInitialized } from '../../enrollment/authority.ts';
-import { isRepetition, joinTokenState, refusalOf, rejoinRefusalOf } from '../../fsm/enrollment-rules.ts';
+import { isRepetition, joinTokenState, refusalOf, rejoinRefusalOf } from '../../fsm/enrollment/rules.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 

@@ -5,13 +5,13 @@ import type { Method } from '../method.ts';
 import { acknowledgementMethods } from './acknowledgements.ts';
 import { aclMethods } from './acl.ts';
 import { agentMethods } from './agents.ts';
-import { appliedMethods } from './applied.ts';
 import { availabilityMethods } from './availability.ts';
 import { catalogMethods } from './catalog.ts';
 import { clusterMethods } from './cluster.ts';
 import { cursorMethods } from './cursors.ts';
 import { enrollmentMethods } from './enrollment.ts';
 import { eventMethods } from './events.ts';
+import { fleetMethods } from './fleet.ts';
 import { journalMethods } from './journal.ts';
 import { keyringMethods } from './keyring.ts';
 import { kvMethods } from './kv.ts';
@@ -31,7 +31,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...acknowledgementMethods,
   ...aclMethods,
   ...agentMethods,
-  ...appliedMethods,
+  ...fleetMethods,
   ...availabilityMethods,
   ...catalogMethods,
   ...clusterMethods,

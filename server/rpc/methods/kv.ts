@@ -4,7 +4,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { KeyOperation, OperationError, TransactionResult } from '../../../proto/rpc.ts';
 import { isWrite, kvBytesMax } from '../../../proto/schema/kv.ts';
 import { kvRpc } from '../../../proto/schema/rpc/kv.ts';
-import { readTransaction } from '../../kv/transaction.ts';
+import { readTransaction } from '../../fsm/kv/transaction.ts';
 import { keyRead } from '../../reads/kv.ts';
 import { defineMethods } from '../method.ts';
 import { byReadMode, indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';

@@ -7,7 +7,7 @@ import { recordsOf } from '../../fsm/tables/notify.ts';
 import { openWarnings } from '../../fsm/tables/server-warnings.ts';
 import { explain, knownSubject } from '../../notify/explain.ts';
 import type { FailedNotice, RecentNotification } from '../../notify/records.ts';
-import { relay } from '../../self-monitoring/relay.ts';
+import { relay } from '../../notify/senders/relay.ts';
 import { defineMethods } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 

@@ -14,10 +14,10 @@ import { filterSliced, mapSliced, sortSliced } from '../../../proto/slices/lists
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { NodeSet } from '../../catalog/value-index.ts';
-import { appliedNodeError } from '../../fsm/commands/nodes.ts';
+import { fleetNodeError } from '../../fsm/catalog/nodes.ts';
+import { listOpenProblems } from '../../fsm/problems/list.ts';
+import { serviceCounts } from '../../fsm/problems/service-counts.ts';
 import { notificationsOf } from '../../notify/explain.ts';
-import { listOpenProblems } from '../../problems/list.ts';
-import { serviceCounts } from '../../problems/service-counts.ts';
 import { requireNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
@@ -39,7 +39,7 @@ export const problemMethods = defineMethods(problemsRpc, {
     handle: async ({ node, evenIfAlive = false }, request) => {
       const row = request.consensus.fsm.state.catalog.node(node);
       if (row?.appliedAs !== undefined)
-        throw new ExpectedError('BAD_REQUEST', appliedNodeError(row).error.message);
+        throw new ExpectedError('BAD_REQUEST', fleetNodeError(row).error.message);
       const { isRetired, isRevoked } = await request.consensus.raftNode.propose({
         kind: 'node.retire',
         v: 1,
@@ -98,8 +98,7 @@ export async function readProblems(
       : [...names.keys()].filter((name) => access.allows('node:read', name)).length;
   const count = (wanted: NodeState) => countReadable(state.catalog.lookups.nodeState.nodes(wanted));
   // Targets and cron jobs have the state `alive` also while they are down.
-  const alive =
-    count('alive') - countReadable(state.applied.targets) - countReadable(state.applied.cron_jobs);
+  const alive = count('alive') - countReadable(state.fleet.targets) - countReadable(state.fleet.cron_jobs);
   const counts = {
     nodes: { alive, expected: alive + count('failed') + countReadable(state.absentNodes) },
     services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),

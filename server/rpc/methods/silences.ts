@@ -7,8 +7,8 @@ import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { SilenceMatch } from '../../../proto/schema/rpc/silences.ts';
 import { silenceRpc } from '../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
-import { targetOf } from '../../fsm/planned-suppression.ts';
-import { matchesTarget, statusOf } from '../../fsm/silence-match.ts';
+import { matchesSubject, statusOf } from '../../fsm/silences/match.ts';
+import { subjectOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 
@@ -65,11 +65,11 @@ async function countAffected(
   let checks = 0;
   const countNode = (node: string) => {
     const ofNode = { node, service: '', check: '', name: '', labels: {} };
-    if (matchesTarget(match, targetOf(state, ofNode))) nodes += 1;
+    if (matchesSubject(match, subjectOf(state, ofNode))) nodes += 1;
     for (const check of state.catalog.checksOf(node)) {
       if (check.id === serfHealth || check.type === 'maintenance') continue;
       const alert = { ...ofNode, service: check.serviceId, check: check.id, name: check.name };
-      if (matchesTarget(match, targetOf(state, { ...alert, labels: labelsOf(check) }))) checks += 1;
+      if (matchesSubject(match, subjectOf(state, { ...alert, labels: labelsOf(check) }))) checks += 1;
     }
   };
   for (const { name } of state.catalog.nodes()) {

@@ -6,7 +6,7 @@ import type { ParamsOf, RpcStreams } from '../../../proto/rpc.ts';
 import { snapshotRpc } from '../../../proto/schema/rpc/snapshots.ts';
 import { iterateSliced, startRead } from '../../../proto/slices/scheduler.ts';
 import { snapshotBytes } from '../../../proto/store/snapshot-file.ts';
-import { timeAt } from '../../availability/read.ts';
+import { timeAt } from '../../fsm/availability/read.ts';
 import type { CommandBody } from '../../fsm/command.ts';
 import type { StateRecord } from '../../fsm/core-state.ts';
 import { isRestored, recordsIn } from '../../fsm/restore-snapshot.ts';

@@ -1,8 +1,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { publicKeyOf } from '../../../agent/cli/enrollment/own-certificate.ts';
-import { createCa, issueNodeCertificate } from '../../../agent/cli/tls/x509.ts';
+import { publicKeyOf } from '../../../agent/daemon/own-certificate.ts';
 import { keepRenewed, validityOf } from '../../../agent/enrollment/renewal.ts';
+import { createCa, issueNodeCertificate } from '../../../agent/enrollment/x509.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { startTask } from '../../../proto/tasks.ts';
 import { silent } from '../../server/fakes.ts';

@@ -1,9 +1,9 @@
 /** A process with one server or many client agents, each started by `startAgent`. Its argument is the configuration file. */
 import { getHeapStatistics } from 'node:v8';
 import { startAgent } from '../../../agent/agent.ts';
-import { openHost } from '../../../agent/cli/daemon/real-host.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { loadConfig } from '../../../agent/config/load.ts';
+import { openHost } from '../../../agent/daemon/real-host.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
 import { makeLogger } from '../../../agent/logger.ts';
 import type { AgentHost } from '../../../agent/start/context.ts';
@@ -47,9 +47,7 @@ async function start(config: AgentConfig, host: AgentHost, folder: DataFolder): 
         return config.server ? host.startHttp(context, address, options) : { address, stop: async () => {} };
       },
     },
-    startServer: config.server
-      ? (await import('../../../agent/cli/daemon/start-server.ts')).startServer
-      : null,
+    startServer: config.server ? (await import('../../../agent/daemon/start-server.ts')).startServer : null,
     keys: config.encrypt === null ? [] : [config.encrypt],
     readConfig: async () => config,
     configSignature: async () => '',

@@ -84,7 +84,7 @@ async function pingCronJob(server: Host, hosts: Hosts): Promise<void> {
   const { rpc } = await connectAsClient(hosts);
   const token = read(server, 'etc/operator.token');
   const definitions = [{ kind: 'cron_jobs' as const, source: '{"name":"backup","every":"24h"}' }];
-  await rpc.call('applied.put', { definitions, prune: false, dryRun: false, by: '' }, { token });
+  await rpc.call('fleet.put', { definitions, prune: false, dryRun: false, by: '' }, { token });
   const { secrets } = await rpc.call('cron.secrets', {}, { token });
   const url = `http://${server.address}:${ports.http}/v1/ping/${secrets[0]![1]}`;
   const caller = async () => {

@@ -190,19 +190,19 @@ function apply(w: World): Request {
     { kind: 'targets', source: target },
     { kind: 'cron_jobs', source: { name: 'backup', every: '1m', grace: '1m', labels: labels(w) } },
   ].filter(() => w.random.chance(0.7));
-  return request('applied.put', { definitions, prune: w.random.chance(0.2), dryRun: false, by: 'ada' });
+  return request('fleet.put', { definitions, prune: w.random.chance(0.2), dryRun: false, by: 'ada' });
 }
 
 function targetReport(w: World): Request {
   const node = agent(w);
-  const revision = w.state.applied.targets.get('router')?.revision ?? 0;
+  const revision = w.state.fleet.targets.get('router')?.revision ?? 0;
   const results = [
     { target: 'router', check: 'port', revision, status: status(w), isConfirmed: true, output: '' },
   ];
   return request('targets.report', {
     node,
     nodeId: `id-${node}`,
-    session: 's',
+    runId: 's',
     sequence: 1,
     isComplete: true,
     results,
@@ -399,8 +399,8 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     },
     (w) => request('PUT /v1/txn', [{ KV: { Verb: 'set', Key: checkId(w), Value: 'YQ==', Flags: 1 } }]),
   ],
-  'applied.put': [apply, apply],
-  'applied.maintenance': [
+  'fleet.put': [apply, apply],
+  'fleet.maintenance': [
     (w) =>
       request('agent.maintenance', {
         node: w.random.pick(['router', 'backup']),

@@ -46,7 +46,7 @@ const rpcReads: ReadonlyArray<readonly [string, object]> = [
   ...['checks', 'instances', 'nodes', 'services'].map(
     (list) => [`lists.${list}`, listQuery({ withChoices: true })] as const,
   ),
-  ...['notify.status', 'cron.list', 'applied.list', 'acl.list', 'joinToken.list', 'cursor.list'].map(
+  ...['notify.status', 'cron.list', 'fleet.list', 'acl.list', 'joinToken.list', 'cursor.list'].map(
     (method) => [method, {}] as const,
   ),
   ['lists.problems', problemQuery({ grouped: true })],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { sleep } from '../../../proto/notifier.ts';
 import { kvBytesMax } from '../../../proto/schema/kv.ts';
 import { KeyWrites } from '../../../proto/slices/key-writes.ts';
-import { operationOf } from '../../server/kv/fixtures.ts';
+import { operationOf } from '../../server/fsm/kv/fixtures.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
 const writeOf = (bytes: number) => [operationOf('set', 'key', { value: 'x'.repeat(bytes) })];

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { BindingRuleInput } from '../../../proto/schema/acl.ts';
 import { bind } from '../../../server/acl/binding-rules.ts';
-import { emptyAclState } from '../../../server/fsm/acl-state.ts';
+import { emptyAclState } from '../../../server/fsm/acl/state.ts';
 import { methodOf, ruleOf, variable } from './fixtures.ts';
 
 const method = methodOf({

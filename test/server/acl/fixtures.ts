@@ -4,7 +4,7 @@ import { SignJWT } from 'jose';
 import type { Clock } from '../../../proto/host.ts';
 import type { AclAuthMethod, BindingRuleInput, JwtConfig, TokenInput } from '../../../proto/schema/acl.ts';
 import type { HttpRequester, SigningKeysPorts } from '../../../server/acl/signing-keys.ts';
-import type { AclState } from '../../../server/fsm/acl-state.ts';
+import type { AclState } from '../../../server/fsm/acl/state.ts';
 import { tokenOf } from '../rpc/tokens.ts';
 
 /** Signs with ES256, whose keys are generated much faster than those of RSA. */

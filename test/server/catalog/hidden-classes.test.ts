@@ -1,8 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { expect, test } from 'vitest';
 import { shapeInstance } from '../../../proto/schema/consul-shapes.ts';
-import { allRows } from '../../../server/problems/state.ts';
-import { ProblemsHarness } from '../problems/harness.ts';
+import { allRows } from '../../../server/fsm/problems/state.ts';
+import { ProblemsHarness } from '../fsm/problems/harness.ts';
 
 setFlagsFromString('--allow-natives-syntax');
 const haveSameClass = new Function('a', 'b', 'return %HaveSameMap(a, b)') as (

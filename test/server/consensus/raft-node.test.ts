@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { commandSchemas } from '../../../server/consensus/command-schemas.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
-import { operationOf } from '../kv/fixtures.ts';
+import { operationOf } from '../fsm/kv/fixtures.ts';
 
 const idempotencyKey = null;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { PeerCertificate } from '../../../proto/rpc/byte-stream.ts';
 import { answerRejoin, type RejoinPorts } from '../../../server/enrollment/rejoin.ts';
-import { rejoinRefusalOf } from '../../../server/fsm/enrollment-rules.ts';
+import { rejoinRefusalOf } from '../../../server/fsm/enrollment/rules.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from './fixtures.ts';
 

@@ -5,8 +5,8 @@ import type { CallMethod, ParamsOf } from '../../../proto/rpc.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
-import { sourcesOf } from '../applied/sources.ts';
 import { TestCluster, until } from '../cluster.ts';
+import { sourcesOf } from '../fleet/sources.ts';
 import { checkOf, identityOf, put, serviceOf, turned } from '../fsm-harness.ts';
 import { management, putToken, writeNode } from '../rpc/tokens.ts';
 
@@ -201,7 +201,7 @@ test('with the default limits, 2,000 checks with full outputs can fail and recov
 test('a cron URL is limited, and many successes do not keep a failure out', async () => {
   const { cluster, state, call, done, eventsOf } = await start({});
   const definitions = sourcesOf({ cron_jobs: [{ name: 'backup', every: '24h' }] });
-  await done(call(management, 'applied.put', { definitions, prune: false, dryRun: false, by: '' }));
+  await done(call(management, 'fleet.put', { definitions, prune: false, dryRun: false, by: '' }));
   const { secret } = state.cronRuns.get('backup')!;
   const ping = (signal: 'success' | 'fail') =>
     call('web', 'cron.ping', { secret, signal, body: 'x'.repeat(2_000) });

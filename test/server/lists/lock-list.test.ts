@@ -4,8 +4,8 @@ import { Access, fullAccess } from '../../../proto/acl/access.ts';
 import { Authorizer } from '../../../proto/acl/authorizer.ts';
 import type { LockQuery } from '../../../proto/rpc.ts';
 import { listLocks } from '../../../server/lists/lock-list.ts';
+import { operationOf, sessionOf } from '../fsm/kv/fixtures.ts';
 import { FsmHarness } from '../fsm-harness.ts';
-import { operationOf, sessionOf } from '../kv/fixtures.ts';
 
 /** Each node has a session that has acquired `NODE/leader`. That of `c` has ended, and `b` is restarting. */
 function list(query: Partial<LockQuery>, rules?: string) {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { listProblems } from '../../../server/fsm/problems/list.ts';
 import { explain, notificationsOf } from '../../../server/notify/explain.ts';
-import { listProblems } from '../../../server/problems/list.ts';
 import { acknowledge, silenceNodes } from './commands.ts';
 import { type Route, Scenario, settingsOf } from './scenario.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
-import { targetsOf } from '../../../server/notify/routing.ts';
+import { recipientsOf } from '../../../server/notify/routing.ts';
 
 test('without routes, the only warnings that are notified are those about hosts that are not monitored', () => {
   const receivers = [{ name: 'ops', type: 'webhook', url: 'https://example.com/' }];
@@ -15,7 +15,7 @@ test('without routes, the only warnings that are notified are those about hosts 
     meta: {},
   };
   const isNotified = (check: string) =>
-    targetsOf(routes, { ...node, check, checkName: '' }, 'warning').length > 0;
+    recipientsOf(routes, { ...node, check, checkName: '' }, 'warning').length > 0;
   expect(['disk', '_agent_sync', '_agent_name_conflict'].filter(isNotified)).toEqual([
     '_agent_sync',
     '_agent_name_conflict',

@@ -7,8 +7,8 @@ import type { ParamsOf, RpcMethod, RpcPeer } from '../../../proto/rpc.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { applicant, joinTokenOf } from '../enrollment/fixtures.ts';
+import { sessionOf } from '../fsm/kv/fixtures.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
-import { sessionOf } from '../kv/fixtures.ts';
 import { listQuery, problemQuery } from '../lists/queries.ts';
 import { observed } from '../liveness/fixtures.ts';
 import { deleteToken, management, putToken, tokenOf, writeNode } from './tokens.ts';
@@ -86,15 +86,15 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'keyring.run': [managers, { operation: 'install', key: '' }],
   'agent.uptime': [servers, { node }],
   'agent.values': [ownNode, { node, check: 'serfHealth' }],
-  'applied.indexes': [ownNode, member],
-  'applied.list': [operators, {}],
-  'applied.put': [operators, { definitions: [], prune: false, dryRun: true, by: '' }],
-  'applied.work': [ownNode, { ...member, meta: {}, digest: '' }],
+  'fleet.indexes': [ownNode, member],
+  'fleet.list': [operators, {}],
+  'fleet.put': [operators, { definitions: [], prune: false, dryRun: true, by: '' }],
+  'fleet.work': [ownNode, { ...member, meta: {}, digest: '' }],
   'cron.list': [validTokens, {}],
   'cron.ping': [anyone, { secret: 'x', signal: 'success', body: '' }],
   'cron.secrets': [operators, {}],
   'targets.list': [validTokens, { name: '' }],
-  'targets.report': [ownNode, { ...member, session: 's', sequence: 1, isComplete: true, results: [] }],
+  'targets.report': [ownNode, { ...member, runId: 's', sequence: 1, isComplete: true, results: [] }],
   'autopilot.config': [readers, {}],
   'autopilot.configure': [operators, { config, ifIndex: null }],
   'availability.read': [managers, { kind: 'service', name: 'shop', sinceMs: 0, dayStartsMs: [] }],

@@ -3,15 +3,15 @@ import { expect, test } from 'vitest';
 import { streamsServedMax } from '../../../proto/rpc/dispatcher.ts';
 import type { ServerUsages } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { runAtOnce } from '../../../proto/slices/scheduler.ts';
-import { putToken } from '../../../server/fsm/acl-state.ts';
+import { putToken } from '../../../server/fsm/acl/state.ts';
+import { addSession } from '../../../server/fsm/kv/sessions.ts';
 import { limitNames, type SharedLimit, sharedLimits } from '../../../server/fsm/shared-limits.ts';
 import type { State } from '../../../server/fsm/state.ts';
-import { addSession } from '../../../server/kv/sessions.ts';
 import type { StateLimitName } from '../../../server/self-monitoring/limit-usage.ts';
 import { findLimitWarnings } from '../../../server/self-monitoring/limit-warnings.ts';
 import { callLeader } from '../../sim/system/applying.ts';
+import { operationOf, sessionOf } from '../fsm/kv/fixtures.ts';
 import { FsmHarness, startMs } from '../fsm-harness.ts';
-import { operationOf, sessionOf } from '../kv/fixtures.ts';
 import { startSystem } from './system.ts';
 
 const repository = new URL('../../../', import.meta.url);
@@ -200,7 +200,7 @@ test('an agent that uses most of the streams of its connection is named, until i
   const [agent] = system.clients;
   const { rpc, facts } = agent!.api!;
   for (let n = 0; n < 0.8 * streamsServedMax; n++) {
-    const stream = rpc.stream('applied.indexes', { node: facts.node, nodeId: facts.nodeId });
+    const stream = rpc.stream('fleet.indexes', { node: facts.node, nodeId: facts.nodeId });
     // The streams end with an error when the agent stops.
     stream[Symbol.asyncIterator]()
       .next()
@@ -227,7 +227,7 @@ test('every shared limit is documented with its value', () => {
 });
 
 test('the state machine refuses "too many" only through the table of shared limits', () => {
-  const files = ['server/fsm/', 'server/kv/'].flatMap((folder) =>
+  const files = ['server/fsm/', 'server/fsm/kv/'].flatMap((folder) =>
     readdirSync(new URL(folder, repository), { recursive: true, encoding: 'utf8' }).map(
       (file) => folder + file,
     ),

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import { parseApplied, type Target } from '../../../proto/schema/definitions/applied.ts';
+import { parseFleetDefinition, type Target } from '../../../proto/schema/definitions/fleet.ts';
 import { runAtOnce } from '../../../proto/slices/scheduler.ts';
 import { type AvailableAgent, planMoves } from '../../../server/targets/assign.ts';
 
 function targetsOf(count: number, more: object = {}): Target[] {
-  const parsed = parseApplied('targets', {
+  const parsed = parseFleetDefinition('targets', {
     name: 't',
     checks: [{ id: 'c', tcp: 'h:1', interval: '1m' }],
     ...more,

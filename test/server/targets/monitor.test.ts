@@ -1,6 +1,6 @@
 /** The leader's monitor and the real state machine in virtual time, with agents whose reports the test writes. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { TargetResult } from '../../../proto/schema/rpc/applied.ts';
+import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 import type { GossipView } from '../../../server/gossip-view.ts';
 import { TargetMonitor } from '../../../server/targets/monitor.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
@@ -23,7 +23,7 @@ async function started(agents: number, check: object = { interval: '1s' }) {
   }
   const checks = [{ id: 'port', tcp: 'printer:9100', timeout: '1s', ...check }];
   harness.define({ targets: [{ name: 'printer', from: { agents }, checks }] });
-  const { revision } = state.applied.targets.get('printer')!;
+  const { revision } = state.fleet.targets.get('printer')!;
   const term = new AbortController();
   onTestFinished(() => term.abort());
   const gossip = { member: () => undefined } as unknown as GossipView;
@@ -31,7 +31,7 @@ async function started(agents: number, check: object = { interval: '1s' }) {
     { clock, gossip, state: () => state, propose: async (body) => harness.commit(body) },
     term.signal,
   );
-  let sessions = 0;
+  let runs = 0;
   /** Each report comes from a restarted agent. Returns the status of the check, and whether the target has a warning. */
   async function run(seconds: number, ...behaviors: Behavior[]): Promise<string> {
     for (let second = 0; second < seconds; second++) {
@@ -52,7 +52,7 @@ async function started(agents: number, check: object = { interval: '1s' }) {
         monitor.receive({
           node,
           nodeId: `id-${node}`,
-          session: `${sessions++}`,
+          runId: `${runs++}`,
           sequence: 1,
           isComplete: true,
           results,

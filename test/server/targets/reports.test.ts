@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { TargetResult } from '../../../proto/schema/rpc/applied.ts';
+import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 import { Reports } from '../../../server/targets/reports.ts';
 
 function report(sequence: number, isComplete: boolean, status: TargetResult['status']) {
   const results = [{ target: 'blog', check: 'home', revision: 7, status, isConfirmed: true, output: '' }];
-  return { node: 'a', nodeId: 'id', session: 's', sequence, isComplete, results };
+  return { node: 'a', nodeId: 'id', runId: 's', sequence, isComplete, results };
 }
 
 test('changes count only after all earlier reports, and a late report does not replace a newer one', () => {

@@ -1,4 +1,4 @@
-/** The key/value store as a sequential object, written from the description of Consul's verbs. It shares no code with `server/kv`. */
+/** The key/value store as a sequential object, written from the description of Consul's verbs. It shares no code with `server/fsm/kv`. */
 import type { KeyOperation, KeyRow } from '../../../proto/rpc.ts';
 
 export type Rows = ReadonlyMap<string, KeyRow>;

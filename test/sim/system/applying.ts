@@ -1,6 +1,6 @@
 /** What an operator does in the simulation: `rollcall apply`, and other calls at some agent. */
 import type { CallMethod, ParamsOf, ResultOf } from '../../../proto/rpc.ts';
-import { type Definitions, sourcesOf } from '../../server/applied/sources.ts';
+import { type Definitions, sourcesOf } from '../../server/fleet/sources.ts';
 import type { WholeSystem } from './cluster.ts';
 
 /** Lets the time pass until the leader has answered. */
@@ -20,7 +20,7 @@ export async function callLeader<M extends CallMethod>(
 }
 
 export function apply(system: WholeSystem, definitions: Definitions, prune = false) {
-  return callLeader(system, 'applied.put', {
+  return callLeader(system, 'fleet.put', {
     definitions: sourcesOf(definitions),
     prune,
     dryRun: false,

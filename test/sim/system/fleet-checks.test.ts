@@ -1,7 +1,7 @@
 /** Checks from `rollcall apply` on whole agents, in virtual time. */
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
-import { sourcesOf } from '../../server/applied/sources.ts';
+import { sourcesOf } from '../../server/fleet/sources.ts';
 import { apply, callLeader } from './applying.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
@@ -100,7 +100,7 @@ test('of two applies at once, one is stored whole and the other is refused', asy
   const { rpc } = system.leader!.api!;
   const put = (id: string) => {
     const definitions = sourcesOf({ fleet_checks: [{ ...gateway, id }] });
-    return rpc.call('applied.put', { definitions, prune: true, dryRun: false, by: id });
+    return rpc.call('fleet.put', { definitions, prune: true, dryRun: false, by: id });
   };
   const both = Promise.allSettled([put('first'), put('second')]);
   await system.clock.settleFor(5_000);

@@ -5,8 +5,8 @@
 
 import { setMaxListeners } from 'node:events';
 import { type Agent, startAgent } from '../../../agent/agent.ts';
-import { startServer } from '../../../agent/cli/daemon/start-server.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
+import { startServer } from '../../../agent/daemon/start-server.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
 import { isExpected } from '../../../proto/errors.ts';

@@ -17,16 +17,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import tls from 'node:tls';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { publicKeyOf } from '../../../../agent/cli/enrollment/own-certificate.ts';
-import { createCa, issueNodeCertificate } from '../../../../agent/cli/tls/x509.ts';
 import { loadConfig } from '../../../../agent/config/load.ts';
+import { publicKeyOf } from '../../../../agent/daemon/own-certificate.ts';
+import { createCa, issueNodeCertificate } from '../../../../agent/enrollment/x509.ts';
 import { enrollmentByte, type Refusal } from '../../../../proto/enrollment/exchange.ts';
 import { fingerprintOf, formatJoinToken, type Role } from '../../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { dialTcp } from '../../../../proto/rpc/tcp.ts';
 import { type TlsMaterial, tlsNetwork } from '../../../../proto/rpc/tls.ts';
 import type { ParamsOf } from '../../../../proto/rpc.ts';
-import { EnrollmentSessions } from '../../../../server/enrollment/sessions.ts';
+import { EnrollmentExchanges } from '../../../../server/enrollment/exchanges.ts';
 import { silent } from '../../../server/fakes.ts';
 import { fakeAgent, rollcall } from '../harness.ts';
 
@@ -53,7 +53,7 @@ async function startServer({ pair = own.pairOf('s1', 'server'), ca = own.ca, ahe
     requests: [] as Array<ParamsOf<'enrollment.enroll'>>,
     answer: (): Refusal | null => null,
   };
-  const sessions = new EnrollmentSessions({
+  const exchanges = new EnrollmentExchanges({
     authority: {
       ca,
       caKey: own.key,
@@ -89,10 +89,10 @@ async function startServer({ pair = own.pairOf('s1', 'server'), ca = own.ca, ahe
     { host: '127.0.0.1', port: 0 },
     (stream) => stream.destroy(),
     () => {},
-    (stream) => void sessions.accept(stream),
+    (stream) => void exchanges.accept(stream),
   );
   onTestFinished(() => {
-    sessions.stop();
+    exchanges.stop();
     void listener.close();
   });
   const servers = [`127.0.0.1:${listener.address.port}`];

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { expect, test } from 'vitest';
-import { createCa, issueCertificate } from '../../../../agent/cli/tls/x509.ts';
+import { createCa, issueCertificate } from '../../../../agent/enrollment/x509.ts';
 import { freePort } from '../../../ports.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { startApi } from '../harness.ts';

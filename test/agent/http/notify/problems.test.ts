@@ -4,7 +4,7 @@ import type { ApiProblemList } from '../../../../agent/http/notify/problems-sche
 import { isExpectedProblem } from '../../../../proto/problem-summary.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
 import { until } from '../../../e2e/agents.ts';
-import { ProblemsHarness } from '../../../server/problems/harness.ts';
+import { ProblemsHarness } from '../../../server/fsm/problems/harness.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../../cli/harness.ts';
 

@@ -17,7 +17,7 @@ import { emptyState, type State, type TableName, tableIndex, tables } from '../.
 import { loginOf, methodOf, roleOf, ruleOf } from '../../acl/fixtures.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from '../../enrollment/fixtures.ts';
 import { checkOf, FsmHarness, put, serviceOf, turned } from '../../fsm-harness.ts';
-import { operationOf, sessionOf } from '../../kv/fixtures.ts';
+import { operationOf, sessionOf } from '../kv/fixtures.ts';
 import { operatorSettings } from '../operator-settings.ts';
 
 /** Has records of every kind. */
@@ -169,7 +169,7 @@ test('a restore brings back the rows of every table that is restored, and raises
   harness.fsm.replace({ ...harness.fsm.state, caFingerprint: state.caFingerprint });
   restore(harness, state);
   const changedByRestore = new Set(['index', 'createIndex', 'modifyIndex', 'journalId', 'revision']);
-  // These are merged by time: see `test/server/availability/record.test.ts`.
+  // These are merged by time: see `test/server/fsm/availability/record.test.ts`.
   const isCopied = ([kind]: StateRecord) => recordKinds.get(kind)!.table.name !== 'availability';
   const rowsOf = (of: State) =>
     JSON.stringify(

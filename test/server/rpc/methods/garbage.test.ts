@@ -25,7 +25,7 @@ test('invalid parameters of any method give an expected error', async () => {
   const careless = [
     'status',
     'bootstrap.status',
-    'applied.list',
+    'fleet.list',
     'cron.list',
     'cron.secrets',
     'cursor.list',

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { kvBytesMax } from '../../../../proto/schema/kv.ts';
 import { serverWaitMs } from '../../../../proto/slices/key-writes.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
-import { operationOf } from '../../kv/fixtures.ts';
+import { operationOf } from '../../fsm/kv/fixtures.ts';
 
 function write({ rpc }: TestServer, key: string, bytes: number): Promise<string> {
   return rpc.call('kv.write', { operations: [operationOf('set', key, { value: 'x'.repeat(bytes) })] }).then(

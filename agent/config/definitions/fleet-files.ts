@@ -1,0 +1,97 @@
+/** Reads the files of `rollcall apply`, with the templates, defaults and error messages of configuration files. */
+import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { type FleetKind, parseFleetDefinition, uniqueName } from '../../../proto/schema/definitions/fleet.ts';
+import { suggest } from '../../../proto/text/suggest.ts';
+import { type Problem, Problems } from '../problems.ts';
+import { type ConfigFile, readConfigFiles } from '../sources/files.ts';
+import { mergeLayers } from '../sources/merge.ts';
+import { parseConfigText } from '../sources/parse.ts';
+import { reportSkippedFiles } from '../sources/skipped-files.ts';
+import {
+  formatPlace,
+  list,
+  map,
+  type Place,
+  pathInFile,
+  type SourceObject,
+  toPlain,
+  valueAt,
+  withPath,
+} from '../sources/source-tree.ts';
+import { validateSettings } from '../validate.ts';
+import { report } from './definitions.ts';
+import { expandDefinitions } from './expand.ts';
+
+const sharedKeys = ['defaults', 'templates'];
+
+export interface FleetFiles {
+  /** As plain values, with templates and defaults expanded. Has the kinds whose key is in a file, also with an empty list. */
+  readonly definitions: Partial<Record<FleetKind, unknown[]>>;
+  /** Ordered by file, line and column. */
+  readonly problems: readonly Problem[];
+  readonly files: readonly string[];
+}
+
+/** `paths` are files and folders. */
+export async function readFleetFiles(paths: readonly string[]): Promise<FleetFiles> {
+  const problems = new Problems();
+  const read = await readConfigFiles(paths, problems);
+  await reportSkippedFiles(paths, read, problems);
+  const trees = read.flatMap((file) => treeOf(file, problems) ?? []);
+  const definitions =
+    trees.length === 0 ? {} : definitionsIn(expandDefinitions(mergeLayers(trees), problems), problems);
+  const files = read.map(({ path }) => path);
+  return { definitions, problems: problems.sorted(files), files };
+}
+
+/** The valid top-level keys of one file. */
+function treeOf({ path, text }: ConfigFile, problems: Problems): SourceObject | undefined {
+  const tree = parseConfigText(path, text, problems);
+  if (tree === undefined) return undefined;
+  const shared = map(
+    [...tree.entries].filter(([key]) => sharedKeys.includes(key)),
+    tree.at,
+  );
+  const entries = new Map(validateSettings(shared, problems).entries);
+  for (const [key, { keyAt, value }] of tree.entries) {
+    if (sharedKeys.includes(key)) continue;
+    if (!(fleetKinds as readonly string[]).includes(key)) {
+      const suggestion = key === 'checks' ? 'fleet_checks' : suggest(key, [...fleetKinds, ...sharedKeys]);
+      problems.error(
+        keyAt,
+        [key],
+        `is not a key of a file for apply, which has ${fleetKinds.join(', ')}`,
+        suggestion,
+      );
+    } else if (value.kind !== 'list') problems.error(value.at, [key], 'must be a list; write [] for none');
+    else {
+      const items = value.items.map((item, index) => withPath(item, [key, index]));
+      entries.set(key, { keyAt, value: list(items, value.at) });
+    }
+  }
+  return map(entries, tree.at);
+}
+
+function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['definitions'] {
+  const definitions: FleetFiles['definitions'] = {};
+  const places = new Map<string, Place>();
+  for (const kind of fleetKinds) {
+    const found = valueAt(tree, [kind]);
+    if (found?.kind !== 'list') continue;
+    definitions[kind] = found.items.map((item, index) => {
+      const path = pathInFile(item, [kind, index]);
+      const value = toPlain(item);
+      const parsed = parseFleetDefinition(kind, value);
+      for (const problem of parsed.ok ? parsed.warnings : parsed.errors) {
+        report(parsed.ok ? 'warning' : 'error', item, path, problem, problems);
+      }
+      if (!parsed.ok) return value;
+      const { name } = parsed.definition;
+      const first = places.get(uniqueName(kind, name));
+      if (first === undefined) places.set(uniqueName(kind, name), item.at);
+      else problems.error(item.at, path, `"${name}" is already defined at ${formatPlace(first)}`);
+      return value;
+    });
+  }
+  return definitions;
+}

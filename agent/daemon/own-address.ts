@@ -1,0 +1,59 @@
+/** The advertised address of a running agent: logs it, saves it, and notices when it has to change. */
+import { isIPv6 } from 'node:net';
+import { messageOf } from '../../proto/errors.ts';
+import type { Logger } from '../../proto/logger.ts';
+import { writeJsonAtomically } from '../../proto/store/atomic-file.ts';
+import {
+  type AddressChoice,
+  describeChoice,
+  howToChooseAnother,
+  type SavedAddress,
+  serverHostsOf,
+} from '../address/choose-address.ts';
+import { hostNetwork } from '../address/host-network.ts';
+import { savedAddressPath } from '../address/saved-address.ts';
+import { watchChosenAddress, watchConfiguredAddress } from '../address/watch-address.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import type { AgentHost } from '../start/context.ts';
+
+/**
+ * Resolves with the new choice when the agent has to restart with another address, and with null when it never will. `current`
+ * returns the configuration after the last reload.
+ */
+export async function followAddress(
+  current: () => AgentConfig,
+  { clock, disk }: Pick<AgentHost, 'clock' | 'disk'>,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<AddressChoice | null> {
+  const { addressChoice, advertise, dataDir } = current();
+  const ports = { clock, logger, signal, network: hostNetwork() };
+  if (addressChoice === null) {
+    logger.info(`this host advertises ${advertise.host}, as configured`);
+    await watchConfiguredAddress(advertise.host, ports);
+    return null;
+  }
+  logger.info(
+    `this host advertises ${describeChoice(addressChoice)}; for another address, ${howToChooseAnother}`,
+  );
+  const save = async (address: SavedAddress) => {
+    if (dataDir === null) return;
+    await writeJsonAtomically(disk, savedAddressPath(dataDir), address).catch((error: unknown) =>
+      logger.warn(`cannot save the advertised address in ${dataDir}: ${messageOf(error)}`),
+    );
+  };
+  const servers = () => serverHostsOf([...current().retryJoin, ...current().startJoin]);
+  return watchChosenAddress(addressChoice, { ...ports, servers, save });
+}
+
+/** The configuration as it would have been loaded with this choice. */
+export function withAddress(config: AgentConfig, addressChoice: AddressChoice): AgentConfig {
+  const { address, request } = addressChoice;
+  const bindHost = isIPv6(address) || request.families[0] === 6 ? '::' : '0.0.0.0';
+  return Object.freeze({
+    ...config,
+    addressChoice,
+    advertise: { ...config.advertise, host: address },
+    bind: { ...config.bind, host: bindHost },
+  });
+}

@@ -1,0 +1,75 @@
+/** The certificate file of a running agent on an enrolled host. */
+import { createPublicKey, X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { ExpectedError } from '../../proto/errors.ts';
+import { writeFileAtomically } from '../../proto/store/atomic-file.ts';
+import { writeError } from '../../proto/store/disk-errors.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { enrollAgain } from '../enrollment/advice.ts';
+import { type OwnCertificate, validityOf } from '../enrollment/renewal.ts';
+import { RealDisk } from '../host/disk.ts';
+import type { TlsReloader } from './tls-reloader.ts';
+
+/** SubjectPublicKeyInfo in base64. */
+export function publicKeyOf(privateKey: string): string {
+  return createPublicKey(privateKey).export({ type: 'spki', format: 'der' }).toString('base64');
+}
+
+/** Whether the certificate is signed by the CA and is for the private key; all are PEM. Throws if one cannot be parsed. */
+export function isCertificateFor(certificate: string, { ca, key }: { ca: string; key: string }): boolean {
+  const parsed = new X509Certificate(certificate);
+  return parsed.verify(new X509Certificate(ca).publicKey) && parsed.publicKey.equals(createPublicKey(key));
+}
+
+/**
+ * Call it before `tls` reads the files; undefined if the host is not enrolled. A server that was off for long signs a new
+ * certificate. On a client agent that rejects with BAD_REQUEST, which says what to do. `store` gets each new
+ * certificate as PEM; by default it replaces the file.
+ */
+export async function openOwnCertificate(
+  config: AgentConfig,
+  tls: TlsReloader,
+  store = (certificate: string) => storeCertificate(config.tls!.certFile, certificate),
+): Promise<OwnCertificate | undefined> {
+  if (config.enrollment === null || config.tls === null) return undefined;
+  const { certFile, keyFile } = config.tls;
+  const sign = async () => {
+    const authority = await (await import('./authority.ts')).loadAuthority(config);
+    const publicKey = publicKeyOf(await readFile(keyFile, 'utf8'));
+    return authority.issue({ node: config.nodeName, role: 'server', publicKey });
+  };
+  // `tls` reports a file that cannot be read.
+  const validity = await readFile(certFile, 'utf8')
+    .then(validityOf)
+    .catch(() => null);
+  if (validity !== null && config.server && (Date.now() < validity.fromMs || validity.untilMs <= Date.now()))
+    await store(await sign());
+  else if (validity !== null && validity.untilMs <= Date.now()) {
+    const [end, now] = [validity.untilMs, Date.now()].map((ms) => new Date(ms).toISOString());
+    const text = `the certificate of this host expired at ${end}, and its clock says ${now}: if the clock is right, ${enrollAgain({ role: 'client' })}`;
+    throw new ExpectedError('BAD_REQUEST', text);
+  }
+  return {
+    credentials: () => {
+      const { ca, cert, key } = tls.material!;
+      return { ca, cert, key };
+    },
+    validity: () => validityOf(tls.material!.cert),
+    sign: config.server ? sign : null,
+    async install(certificate) {
+      // `rollcall enroll` may have replaced the key while this agent runs.
+      const keys = [tls.material!.key, await readFile(keyFile, 'utf8')];
+      if (!keys.every((key) => isCertificateFor(certificate, { ca: tls.material!.ca, key })))
+        throw new Error('the new one is not for the key and the CA that this agent uses; restart the agent');
+      await store(certificate);
+      tls.useCertificate(certificate);
+    },
+  };
+}
+
+/** Not on the disk of the agent, which continues in memory when it is full: the next start needs this file. */
+function storeCertificate(path: string, certificate: string): Promise<void> {
+  return writeFileAtomically(new RealDisk(), path, Buffer.from(certificate)).catch((error) => {
+    throw writeError(path, error);
+  });
+}

@@ -1,0 +1,110 @@
+/** Clock, randomness, disk, network and check types of this host. With `--dev` the disk is in memory. */
+
+import { createHash } from 'node:crypto';
+import { resolve } from 'node:path';
+import { realCheckHost } from '../../checks/host/real-check-host.ts';
+import { isExpected } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
+import { hostClock } from '../../proto/host-clock.ts';
+import { hostRandom } from '../../proto/host-random.ts';
+import type { Logger } from '../../proto/logger.ts';
+import { tcp } from '../../proto/rpc/tcp.ts';
+import { DataFolder, type FolderLock } from '../../proto/store/data-dir.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import { startDns } from '../dns/server.ts';
+import { startGossip } from '../gossip-runtime/gossip-client.ts';
+import { RealDisk } from '../host/disk.ts';
+import { FallbackDisk } from '../host/fallback-disk.ts';
+import { folderLock } from '../host/folder-lock.ts';
+import { MemoryDisk } from '../host/memory-disk.ts';
+import { makeDataDirPrivate } from '../host/private-data-dir.ts';
+import { startHttp } from '../http/server.ts';
+import type { AgentHost } from '../start/context.ts';
+import type { TlsReloader } from './tls-reloader.ts';
+
+/** Data directory in the memory disk of `--dev`. */
+const memoryFolder = '/memory';
+
+export async function openHost(
+  config: AgentConfig,
+  logger: Logger,
+  { network, https }: Pick<TlsReloader, 'network' | 'https'> = { network: tcp, https: () => null },
+): Promise<{ host: AgentHost; folder: DataFolder }> {
+  const clock = hostClock();
+  const random = hostRandom();
+  const { disk, lock, onDiskProblem } = openDisk(config, clock);
+  // Registered before the first write.
+  onDiskProblem?.((problem) => {
+    if (problem === null) logger.info('data_dir is writable again');
+    else logger.error(`${problem}; the agent keeps its state in memory and retries every 10 seconds`);
+  });
+  const folder = await DataFolder.open(config.dataDir ?? memoryFolder, {
+    disk,
+    random,
+    clock,
+    ...(lock === undefined ? {} : { lock }),
+    ...(config.nodeId === null ? {} : { nodeId: config.nodeId }),
+  });
+  // After `open`, which refuses a directory that has the files of somebody else.
+  const warning = config.dataDir === null ? null : await makeDataDirPrivate(config.dataDir);
+  if (warning !== null) logger.warn(warning);
+  const checkHost = openCheckHost(folder, logger);
+  const host = {
+    clock,
+    random,
+    disk,
+    network,
+    checkHost,
+    ...(onDiskProblem === undefined ? {} : { onDiskProblem }),
+    startGossip,
+    startHttp,
+    httpsCertificates: https,
+    startDns,
+    defer: setImmediate,
+  };
+  return { host, folder };
+}
+
+/** What checks need to run programs and connect. Depends on the node id, so a new one is made when that changes. */
+export function openCheckHost(folder: DataFolder, logger: Logger): AgentHost['checkHost'] {
+  return realCheckHost(processOwnerId(folder), ({ pid, name }, killed) => {
+    const text = killed
+      ? 'killed process left behind by a script check'
+      : 'cannot kill process left behind by a script check';
+    logger.warn(text, { pid, name });
+  });
+}
+
+/**
+ * Marks the processes that this agent starts, also across its restarts. The path is part of it: an agent with a copied data
+ * directory has the same node id, and its processes must not be killed.
+ */
+export function processOwnerId({ path, meta }: Pick<DataFolder, 'path' | 'meta'>): string {
+  return createHash('sha256')
+    .update(`${meta.nodeId} ${resolve(path)}`)
+    .digest('hex')
+    .slice(0, 32);
+}
+
+type HostDisk = Pick<AgentHost, 'disk' | 'onDiskProblem'> & { readonly lock?: FolderLock };
+
+/** A server must stop without its disk, or it would lose acknowledged writes. A client agent continues in memory. */
+function openDisk({ dataDir, server }: AgentConfig, clock: Clock): HostDisk {
+  if (dataDir === null) return { disk: new MemoryDisk() };
+  if (server) return { disk: new RealDisk(), lock: folderLock };
+  const disk = new FallbackDisk(new RealDisk(), clock, dataDir);
+  const lock: FolderLock = {
+    acquire: async (folder) => {
+      const release = await folderLock.acquire(folder).catch((error: unknown) => {
+        // The folder could not be created, so no other process uses it.
+        if (disk.problem !== null && isExpected(error, 'CANNOT_WRITE')) return async () => {};
+        throw error;
+      });
+      return async () => {
+        await disk.close();
+        await release();
+      };
+    },
+  };
+  return { disk, lock, onDiskProblem: (listener) => disk.onProblem(listener) };
+}

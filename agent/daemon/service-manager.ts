@@ -1,0 +1,62 @@
+/**
+ * Tells systemd what the agent does, for a unit with `Type=notify` and `WatchdogSec=`.
+ *
+ * systemd listens on a Unix datagram socket, which Node.js cannot open. Its own program `systemd-notify` sends the messages, so the
+ * unit needs `NotifyAccess=all`. One process every half minute costs less memory than a helper that runs all the time.
+ */
+import { execFile } from 'node:child_process';
+import type { Logger } from '../../proto/logger.ts';
+
+/** Messages for each watchdog timeout: one may be lost, or late on a busy host. */
+const messagesPerTimeout = 4;
+const sendTimeoutMs = 10_000;
+
+export interface ServiceManager {
+  /** The agent has started, or has reloaded its configuration. From now on the watchdog expects messages. */
+  ready(): void;
+  reloading(): void;
+  stopping(): void;
+}
+
+export type Environment = Record<string, string | undefined>;
+
+/** Removes the variables of systemd from `env`, so that scripts of checks cannot send messages by accident. */
+export function serviceManager(logger: Logger, env: Environment = process.env): ServiceManager {
+  const { NOTIFY_SOCKET: socket, WATCHDOG_USEC: watchdogUs, WATCHDOG_PID: watchdogPid } = env;
+  for (const name of ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID']) delete env[name];
+  if (socket === undefined) return { ready() {}, reloading() {}, stopping() {} };
+
+  let watchdog: NodeJS.Timeout | undefined;
+  let last = Promise.resolve();
+  const send = (...message: readonly string[]) => {
+    // In the order of the calls.
+    last = last
+      .then(() => run(message, { ...env, NOTIFY_SOCKET: socket }))
+      .catch((error: Error) => {
+        logger.warn(`systemd was not told ${message.join(' ')}: ${error.message.trim()}`);
+      });
+  };
+  const timeoutMs =
+    watchdogPid === undefined || watchdogPid === `${process.pid}` ? Number(watchdogUs) / 1000 : 0;
+  return {
+    ready: () => {
+      send('READY=1');
+      if (!(timeoutMs > 0)) return;
+      // The timer runs in the main thread. Gossip has its own, and would still answer pings when checks no longer run.
+      watchdog ??= setInterval(() => send('WATCHDOG=1'), timeoutMs / messagesPerTimeout).unref();
+    },
+    reloading: () => send('RELOADING=1'),
+    stopping: () => {
+      clearInterval(watchdog);
+      send('STOPPING=1');
+    },
+  };
+}
+
+function run(message: readonly string[], env: Environment): Promise<void> {
+  return new Promise((resolve, reject) => {
+    execFile('systemd-notify', message, { env, timeout: sendTimeoutMs }, (error) =>
+      error === null ? resolve() : reject(error),
+    );
+  });
+}

@@ -1,0 +1,213 @@
+/** Starts the server inside an agent: first its RPC port, then, after gossip has started, Raft. */
+
+import { isExpected, messageOf } from '../../proto/errors.ts';
+import { keyToBase64 } from '../../proto/gossip/encryption.ts';
+import type { Endpoint } from '../../proto/host.ts';
+import { lazyImport } from '../../proto/lazy-import.ts';
+import { connectionsMax as socketsMax } from '../../proto/rpc/tcp.ts';
+import { requireFreeSpace } from '../../proto/store/free-space.ts';
+import { checkCertificate } from '../../server/enrollment/authority.ts';
+import { EnrollmentExchanges } from '../../server/enrollment/exchanges.ts';
+import type { NotifyPorts } from '../../server/notify/notify-task.ts';
+import { RpcTransport } from '../../server/rpc/transport.ts';
+import { Server } from '../../server/server.ts';
+import type { EmbeddedServer, ListeningServer, ServerContext } from '../server-client/embedded-server.ts';
+import { listenError } from '../startup-errors.ts';
+import { loadAuthority } from './authority.ts';
+import { DeferredGossipView } from './gossip-adapter.ts';
+
+const tickMs = 100;
+const loadPortTest = lazyImport(() => import('../doctor/test-ports.ts'));
+
+/** The code of the receivers, with undici, is only loaded by servers that use it. */
+async function loadHost(context: ServerContext) {
+  return (await import('./receiver-host.ts')).realReceiverHost(() => context.secrets());
+}
+
+function realReceivers(context: ServerContext): Pick<NotifyPorts, 'makeReceiver' | 'ping'> {
+  return {
+    async makeReceiver(config) {
+      const { makeReceiver } = await import('../../server/notify/receivers/index.ts');
+      return makeReceiver(config, await loadHost(context));
+    },
+    async ping(url) {
+      const { ping } = await import('../../server/notify/receivers/ping.ts');
+      await ping(url, await loadHost(context));
+    },
+  };
+}
+
+/** The simulator has its own receivers. */
+export async function startServer(
+  context: ServerContext,
+  { makeReceiver, ping } = realReceivers(context),
+): Promise<ListeningServer> {
+  const { config, folder, disk, clock, random, logger, identity } = context;
+  // Before gossip starts: otherwise each round of a restart loop would be notified as a recovery.
+  await requireFreeSpace(disk, folder.path);
+  const gossip = new DeferredGossipView(random);
+  const bind = { host: config.bind.host, port: config.ports.server };
+  let transport: RpcTransport | null = null;
+  let started: Promise<void> = Promise.resolve();
+  let onWait = () => {};
+  const authority = config.enrollment === null ? undefined : await loadAuthority(config);
+  const state = () => server.consensus?.fsm.state ?? null;
+  const keysText = () => context.keyring().keys.map(keyToBase64).join();
+  /** The gossip keys at the last time that this server had a leader. */
+  let keysUnderLeader = '';
+  const enrollment =
+    authority &&
+    new EnrollmentExchanges({
+      authority,
+      clock,
+      logger,
+      gossip,
+      isServer: (nodeId) => nodeId === server.id || state()?.servers.has(nodeId) === true,
+      state,
+      name: identity.node,
+      cluster: () => server.clusterIdentity(),
+      hasLeader: () => hasLeader(server),
+      hadLeaderWithKeys: () => keysUnderLeader === keysText(),
+      onServerAsked: (address) => context.onServerAsked(address),
+      rpc: () => server.localRpc(),
+      keyring: () => context.keyring(),
+      onBug: (error, where) => context.onBug(error, where),
+    });
+  const server: Server = new Server({
+    config: {
+      name: identity.node,
+      datacenter: config.datacenter,
+      expect: config.bootstrapExpect,
+      consensus: { tickMs: tickMs * config.raftMultiplier },
+      liveness: { reconnectTimeoutMs: config.reconnectTimeoutMs },
+      retention: { eventsMax: config.eventsKeptMax, ageMs: config.eventsKeptMs },
+      storeBytesMax: config.storeBytesMax,
+      nodeLimits: {
+        rowsMax: config.nodeRowsMax,
+        bytesMax: config.nodeBytesMax,
+        eventsPerSecond: config.nodeEventsPerSecond,
+        bytesPerSecond: config.nodeBytesPerSecond,
+      },
+      acl: config.acl && {
+        defaultPolicy: config.acl.defaultPolicy,
+        initialManagement: config.aclTokens.initialManagement || null,
+      },
+    },
+    disk,
+    folder,
+    clock,
+    random,
+    gossip,
+    authority,
+    hasTriedToJoin: () => context.hasTriedToJoin(),
+    confirmId: (others) => context.confirmId(others, () => onWait()),
+    logger,
+    transport: (host) => {
+      transport = new RpcTransport(
+        {
+          clock,
+          random,
+          onRefused: context.onRefused,
+          network: context.network,
+          bind,
+          advertisedHost: config.advertise.host,
+          socketsMax,
+          enrollment,
+          checkCertificate: (node, certificate) => checkCertificate(state(), node, certificate),
+          agentHandlers: context.handlers,
+          keys: () => context.keyring().keys,
+          onBug: (error, method) => context.onBug(error, method),
+          onIdInUse: () => context.onIdInUse(),
+        },
+        host,
+      );
+      return transport;
+    },
+    notify: { config: () => context.currentConfig().notify, makeReceiver, ping },
+    request: async (request) => (await loadHost(context)).request(request),
+    testPorts: async (target) => (await loadPortTest()).testPorts(target, config, context.keyring().keys),
+    defer: (run) => context.defer(run),
+    onHalt: (error) => context.onHalt(error),
+  });
+  server.onCluster(({ raftNode }) => {
+    let hadLeader = hasLeader(server);
+    if (hadLeader) keysUnderLeader = keysText();
+    raftNode.onSoftState(({ leader }) => {
+      if (hadLeader || leader !== null) keysUnderLeader = keysText();
+      hadLeader = leader !== null;
+    });
+  });
+  const address = await transport!.start().catch((error: unknown) => {
+    throw listenError('server RPC', 'ports.server', bind, error);
+  });
+  return {
+    address,
+    join: async (membership) => {
+      gossip.attach(membership);
+      // Finds corrupt segments now, so that they are fetched from another server before a subscriber reads them.
+      server.onCluster(({ events }) => {
+        events
+          .verify()
+          .catch((error: unknown) => logger.warn(`the event log was not verified: ${messageOf(error)}`));
+      });
+      // The agent continues to start meanwhile, since gossip may have to find the other servers first.
+      const waiting = new Promise<'waiting'>((resolve) => {
+        onWait = () => resolve('waiting');
+      });
+      started = server.start();
+      if ((await Promise.race([started, waiting])) === 'waiting') {
+        logger.info('waiting until the other servers have confirmed the node id of this server');
+        started.catch((error: unknown) => {
+          const isReported = isExpected(error, 'STOPPING') || isExpected(error, 'NODE_ID_IN_USE');
+          if (!isReported) context.onHalt(error instanceof Error ? error : new Error(messageOf(error)));
+        });
+      }
+      return embeddedServer(server, address);
+    },
+    stop: async () => {
+      await started.catch(() => {});
+      await server.stop();
+    },
+  };
+}
+
+function hasLeader({ consensus }: Server): boolean {
+  return (consensus?.raftNode.softState.leader ?? null) !== null;
+}
+
+function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
+  return {
+    rpc: server.localRpc(),
+    address,
+    hasLeader: () => hasLeader(server),
+    raftStatus: () => raftStatus(server),
+    leave: () => server.leave(),
+    reportExit: () => server.reportExit(),
+    reload: () => void server.reload(),
+  };
+}
+
+/** Also part of `/v1/agent/self`, so the keys have Consul's names where Consul has the value. */
+function raftStatus(server: Server): Readonly<Record<string, unknown>> {
+  const { consensus } = server;
+  if (consensus === null) return { state: 'None' };
+  const { raftNode, events, fsm, identity } = consensus;
+  const { role, term, leader, commit, applied, lastIndex, membership } = raftNode.status();
+  const nameOf = (id: string) => fsm.state.catalog.nodeById(id)?.name ?? id;
+  return {
+    state: role.replace(/^./, (letter) => letter.toUpperCase()),
+    term,
+    leader: leader === null ? '' : nameOf(leader),
+    last_contact: raftNode.isLeader ? '0' : `${Math.round(raftNode.lastContactMs)}ms`,
+    last_log_index: lastIndex,
+    commit_index: commit,
+    applied_index: applied,
+    num_peers: membership.voters.filter((id) => id !== server.id).length,
+    voters: membership.voters.map(nameOf),
+    learners: membership.learners.map(nameOf),
+    first_offset: events.first,
+    last_offset: events.last,
+    cluster_id: identity.clusterId,
+    log_id: identity.logId,
+  };
+}

@@ -1,0 +1,160 @@
+/** Creates a certificate authority (CA) and certificates with P-256 keys. */
+
+// Must be loaded before `@peculiar/x509`.
+import 'reflect-metadata';
+import {
+  createPrivateKey,
+  createPublicKey,
+  KeyObject,
+  type webcrypto,
+  type X509Certificate,
+} from 'node:crypto';
+import * as x509 from '@peculiar/x509';
+import type { Role } from '../../proto/enrollment/join-token.ts';
+import { enrolledUnit, serverNameOf } from '../../proto/rpc/tls.ts';
+import { backdateMs as nodeBackdateMs } from './renewal.ts';
+
+export interface KeyPair {
+  /** PEM */
+  readonly cert: string;
+  /** PEM, PKCS #8 */
+  readonly key: string;
+}
+
+export interface CertificateOptions {
+  readonly commonName: string;
+  readonly days: number;
+  readonly dnsNames: readonly string[];
+  readonly ipAddresses: readonly string[];
+  readonly usages: ReadonlyArray<'server' | 'client'>;
+}
+
+export interface NodeCertificateOptions {
+  readonly node: string;
+  readonly role: Role;
+  readonly datacenter: string;
+  /** SubjectPublicKeyInfo in base64. */
+  readonly publicKey: string;
+  readonly ttlMs: number;
+}
+
+interface Content extends Omit<CertificateOptions, 'commonName' | 'days'> {
+  readonly subject: x509.JsonName;
+  readonly publicKey: x509.PublicKey | webcrypto.CryptoKey;
+  readonly ttlMs: number;
+  readonly earlierMs?: number;
+}
+
+/** The key must be a P-256 key. */
+export interface CertificateAuthority {
+  readonly cert: X509Certificate;
+  readonly key: KeyObject;
+}
+
+const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+/** Certificates are valid at once on hosts whose clock is up to five minutes slow. */
+const backdateMs = 5 * 60_000;
+const dayMs = 86_400_000;
+
+export async function createCa(commonName: string, days: number): Promise<KeyPair> {
+  const keys = await generateKeys();
+  const cert = await x509.X509CertificateGenerator.createSelfSigned({
+    name: [{ CN: [commonName] }],
+    keys,
+    ...validity(Date.now() + days * dayMs),
+    signingAlgorithm: algorithm,
+    extensions: [
+      new x509.BasicConstraintsExtension(true, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
+    ],
+  });
+  return toPem(cert, keys);
+}
+
+/** Creates a certificate that is signed by the CA and expires with it at the latest. */
+export async function issueCertificate(
+  ca: CertificateAuthority,
+  { commonName, days, ...names }: CertificateOptions,
+): Promise<KeyPair> {
+  const keys = await generateKeys();
+  const subject = [{ CN: [commonName] }];
+  return toPem(await sign(ca, { ...names, subject, publicKey: keys.publicKey, ttlMs: days * dayMs }), keys);
+}
+
+/** The certificate of an enrolled host, as PEM. The host chooses its node name, so that is never one of the DNS names, which say who is a server. */
+export async function issueNodeCertificate(
+  ca: CertificateAuthority,
+  { node, role, datacenter, publicKey, ttlMs }: NodeCertificateOptions,
+): Promise<string> {
+  const cert = await sign(ca, {
+    subject: [{ OU: [enrolledUnit] }, { CN: [node] }],
+    publicKey: new x509.PublicKey(Buffer.from(publicKey, 'base64')),
+    ttlMs,
+    earlierMs: nodeBackdateMs,
+    dnsNames: [role === 'server' ? serverNameOf(datacenter) : `client.${datacenter}.rollcall`],
+    ipAddresses: [],
+    usages: role === 'server' ? ['server', 'client'] : ['client'],
+  });
+  return `${cert.toString('pem')}\n`;
+}
+
+/** With this certificate a host proves in TLS that it has the private key (PEM) that it enrolls. */
+export async function selfSign(key: string): Promise<string> {
+  const name = [{ CN: ['enrolling host'] }];
+  const cert = await x509.X509CertificateGenerator.create({
+    subject: name,
+    issuer: name,
+    publicKey: new x509.PublicKey(createPublicKey(key).export({ type: 'spki', format: 'der' })),
+    signingKey: await signingKeyOf(createPrivateKey(key)),
+    ...validity(Date.now() + dayMs),
+    signingAlgorithm: algorithm,
+  });
+  return cert.toString('pem');
+}
+
+async function sign(
+  ca: CertificateAuthority,
+  { subject, publicKey, ttlMs, earlierMs, dnsNames, ipAddresses, usages }: Content,
+): Promise<x509.X509Certificate> {
+  const issuer = new x509.X509Certificate(ca.cert.raw);
+  const purposes = { server: x509.ExtendedKeyUsage.serverAuth, client: x509.ExtendedKeyUsage.clientAuth };
+  return x509.X509CertificateGenerator.create({
+    subject,
+    issuer: issuer.subjectName,
+    publicKey,
+    signingKey: await signingKeyOf(ca.key),
+    ...validity(Math.min(Date.now() + ttlMs, issuer.notAfter.getTime()), earlierMs),
+    signingAlgorithm: algorithm,
+    extensions: [
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension(usages.map((usage) => purposes[usage])),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
+      await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
+      new x509.SubjectAlternativeNameExtension([
+        ...dnsNames.map((value) => ({ type: 'dns' as const, value })),
+        ...ipAddresses.map((value) => ({ type: 'ip' as const, value })),
+      ]),
+    ],
+  });
+}
+
+function signingKeyOf(key: KeyObject): Promise<webcrypto.CryptoKey> {
+  return crypto.subtle.importKey('pkcs8', key.export({ type: 'pkcs8', format: 'der' }), algorithm, false, [
+    'sign',
+  ]);
+}
+
+async function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
+  return crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+}
+
+function validity(endMs: number, earlierMs = backdateMs) {
+  return { notBefore: new Date(Date.now() - earlierMs), notAfter: new Date(endMs) };
+}
+
+function toPem(cert: x509.X509Certificate, { privateKey }: webcrypto.CryptoKeyPair): KeyPair {
+  const key = KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' });
+  return { cert: `${cert.toString('pem')}\n`, key: String(key) };
+}

@@ -1,0 +1,48 @@
+/** Decides whether this host runs an applied check. It trusts nothing that the servers say about the check, only what the check is. */
+import { isKnownType } from '../../checks/types/index.ts';
+import { loadSafely } from '../../proto/open-files.ts';
+import type { FleetCheckDefinition } from '../../proto/schema/definitions/fleet.ts';
+import type { CheckDefinition, CheckSpec } from '../../proto/schema/definitions.ts';
+import { type FleetPolicy, refusalOf, rightsNeeded } from '../../proto/schema/fleet-rights.ts';
+import { parseCron } from '../../proto/text/cron.ts';
+
+/** A refusal has the same result each time. */
+const refusedIntervalMs = 3_600_000;
+
+/** The definition to run: the check with its references resolved, or one of the type `refused` that says why not. */
+export async function admit(
+  { definition, source }: FleetCheckDefinition,
+  policy: FleetPolicy,
+): Promise<CheckDefinition> {
+  const reason = refusalOf(policy, rightsNeeded(definition.spec, source ?? '')) ?? whyUnable(definition);
+  if (reason !== null) return refused(definition, reason);
+  if (source === undefined) return marked(definition, definition.spec, []);
+  // Loads the schemas, which take 12 MiB, so it is left to the hosts that allow references.
+  const { resolveCheck } = await loadSafely(() => import('./resolve-check.ts'));
+  const resolved = await resolveCheck(source, policy);
+  return 'reason' in resolved
+    ? refused(definition, resolved.reason)
+    : marked(definition, resolved.spec, resolved.secrets);
+}
+
+function whyUnable({ spec, cron }: CheckDefinition): string | null {
+  if (!isKnownType(spec.type)) return `this version of rollcall has no checks of type ${spec.type}`;
+  const schedule = cron && parseCron(cron.expression, cron.timezone);
+  return schedule?.ok === false ? `its schedule is not valid on this host: ${schedule.message}` : null;
+}
+
+function marked(definition: CheckDefinition, spec: CheckSpec, secrets: readonly string[]): CheckDefinition {
+  return { ...definition, spec: { ...spec, applied: { secrets } } };
+}
+
+function refused(definition: CheckDefinition, reason: string): CheckDefinition {
+  return {
+    ...definition,
+    initialStatus: null,
+    intervalMs: refusedIntervalMs,
+    cron: null,
+    startPeriodMs: 0,
+    affectsDiscovery: false,
+    spec: { type: 'refused', reason },
+  };
+}

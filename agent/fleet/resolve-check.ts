@@ -1,0 +1,35 @@
+/** Resolves `${env:…}` and `${file:…}` in an applied check, as in a configuration file. */
+
+import { parseResolvedCheck } from '../../proto/schema/definitions/fleet.ts';
+import type { CheckSpec } from '../../proto/schema/definitions.ts';
+import { type FleetPolicy, referencesIn, refusalOf, rightsNeeded } from '../../proto/schema/fleet-rights.ts';
+import { redactor } from '../../proto/text/redact.ts';
+import { tryParseJson } from '../../proto/text/try-parse-json.ts';
+import { Problems } from '../config/problems.ts';
+import { collectSecrets, resolveRefs } from '../config/sources/env-and-file-refs.ts';
+import { fromPlain, type SourceObject, toPlain } from '../config/sources/source-tree.ts';
+
+/** `reason` is the end of a sentence, without the resolved values. */
+export async function resolveCheck(
+  source: string,
+  policy: FleetPolicy,
+): Promise<{ spec: CheckSpec; secrets: readonly string[] } | { reason: string }> {
+  const given = Object(tryParseJson(source));
+  // In `source`, the escapes of JSON could hide a reference.
+  const denied = refusalOf(policy, referencesIn(JSON.stringify(given)));
+  if (denied !== null) return { reason: denied };
+  const problems = new Problems();
+  const tree = fromPlain(given, { file: '', line: 0, column: 0 }) as SourceObject;
+  const filled = await resolveRefs(tree, () => true, { env: process.env, complete: true }, problems);
+  const [problem] = problems.sorted([]);
+  if (problem !== undefined) return { reason: problem.message };
+  const secrets = collectSecrets(filled);
+  const parsed = parseResolvedCheck(toPlain(filled));
+  if (!parsed.ok) {
+    const { path, message } = parsed.errors[0]!;
+    return { reason: redactor(secrets)(`with the values of this host, ${path.join('.')} ${message}`) };
+  }
+  const { spec } = parsed.definition;
+  const reason = refusalOf(policy, rightsNeeded(spec, ''));
+  return reason === null ? { spec, secrets } : { reason };
+}

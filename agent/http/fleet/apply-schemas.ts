@@ -1,0 +1,59 @@
+/** Schemas and descriptions of the routes in `apply.ts`. */
+
+import { z } from 'zod';
+import { ExpectedError } from '../../../proto/errors.ts';
+import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
+import { count, text } from '../openapi/fields.ts';
+import type { JsonOf, Operations } from '../openapi/operation.ts';
+
+const list = z.array(z.unknown()).optional();
+
+const definitions = z
+  .strictObject({ fleet_checks: list, targets: list, cron_jobs: list })
+  .describe(
+    'As a file for `rollcall apply`, without templates and defaults. The servers validate the items.',
+  );
+export type ApiDefinitions = JsonOf<typeof definitions>;
+
+/** Throws BAD_REQUEST. */
+export function parseDefinitions(body: unknown): ApiDefinitions {
+  const { data, error } = parseUntrusted(definitions, body);
+  if (data !== undefined) return data;
+  const { path, message } = error.issues[0]!;
+  throw new ExpectedError('BAD_REQUEST', `Invalid ${path.join('.') || 'body'}: ${message}`);
+}
+
+const change = z.object({
+  Action: z.enum(['add', 'change', 'remove']),
+  Kind: z.enum(fleetKinds),
+  Name: text,
+  Before: z.unknown().describe('The stored definition, or null.'),
+  After: z.unknown(),
+  Hosts: z
+    .object({ Count: count, Names: z.array(text).describe('The first 20.') })
+    .nullable()
+    .describe('Of a fleet check: the hosts that it selects, before or after the change.'),
+});
+
+const applied = z.object({
+  Changes: z.array(change),
+  Unchanged: count,
+  Warnings: z.array(text).describe('Definitions that select no host, or that hosts refuse.'),
+  Offset: count.describe('Of the event `definitions.applied`; 0 if nothing was written.'),
+});
+export type ApiApplyResult = JsonOf<typeof applied>;
+
+export const operations = {
+  'PUT /v1/apply': {
+    summary: 'Stores fleet checks, targets and cron jobs: all or none.',
+    query: {
+      'dry-run': 'Only report what would change.',
+      prune: 'Remove the stored definitions that the body does not have.',
+      by: 'Name of the author, for the event.',
+    },
+    body: definitions,
+    answer: applied,
+  },
+  'GET /v1/apply': { summary: 'All stored definitions. They may contain passwords.', answer: definitions },
+} satisfies Operations;

@@ -1,0 +1,62 @@
+/** `/v1/apply`: stores and reads fleet checks, targets and cron jobs. */
+import type { IncomingMessage } from 'node:http';
+import { ExpectedError } from '../../../proto/errors.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
+import { fleetKinds } from '../../../proto/schema/constants.ts';
+import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
+import { decodeJsonBody, readBody } from '../body.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, json } from '../response.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { ApiApplyResult, ApiDefinitions } from './apply-schemas.ts';
+
+const schemas = lazyImport(() => import('./apply-schemas.ts'));
+
+/** The servers store up to 6 MiB of definitions without spaces. */
+const bodyBytesMax = 16 * 1024 * 1024;
+/** The leader validates thousands of definitions in slices. */
+const timeoutMs = 25_000;
+
+export const applyRoutes = defineRoutes(schemas, {
+  'PUT /v1/apply': { access: 'operator:write', handler: apply, streams: true },
+  'GET /v1/apply': { access: 'operator:write', handler: list },
+});
+
+async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
+  const bytes = await readBody(request.stream as IncomingMessage, bodyBytesMax);
+  const body = (await schemas()).parseDefinitions(decodeJsonBody(bytes));
+  const definitions = fleetKinds.flatMap((kind) =>
+    (body[kind] ?? []).map((definition) => ({ kind, source: JSON.stringify(definition) })),
+  );
+  const [prune, dryRun] = [flag(request, 'prune'), flag(request, 'dry-run')];
+  if (prune && fleetKinds.every((kind) => body[kind] === undefined)) {
+    const text = 'prune without any list would remove everything: if that is intended, write `targets: []`';
+    throw new ExpectedError('BAD_REQUEST', text);
+  }
+  const params = { definitions, prune, dryRun, by: request.get('by') };
+  const { changes, unchanged, warnings, offset } = await rpc.call('fleet.put', params, { timeoutMs });
+  return json({ Changes: changes.map(changeJson), Unchanged: unchanged, Warnings: warnings, Offset: offset });
+}
+
+/** Unlike Consul's flags, `prune=false` is false: it would remove definitions. */
+function flag(request: ApiRequest, name: string): boolean {
+  return request.boolean(name, () => `Invalid ${name}: it must be true or false`) ?? request.has(name);
+}
+
+function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApplyResult['Changes'][number] {
+  return {
+    Action: before === null ? 'add' : after === null ? 'remove' : 'change',
+    Kind: kind,
+    Name: name,
+    Before: JSON.parse(before ?? 'null'),
+    After: JSON.parse(after ?? 'null'),
+    Hosts: hosts && { Count: hosts.count, Names: hosts.names },
+  };
+}
+
+async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinitions>> {
+  const { definitions } = await rpc.call('fleet.list', {});
+  const ofKind = (wanted: string) =>
+    definitions.filter(({ kind }) => kind === wanted).map(({ source }) => JSON.parse(source));
+  return json(Object.fromEntries(fleetKinds.map((kind) => [kind, ofKind(kind)])));
+}

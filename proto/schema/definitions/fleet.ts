@@ -1,0 +1,292 @@
+/** The definitions that `rollcall apply` stores on the servers: checks for many hosts, targets without an agent, and cron jobs. */
+
+import { z } from 'zod';
+import { isHost } from '../../text/address.ts';
+import { parseCron } from '../../text/cron.ts';
+import { boundedName } from '../bounded.ts';
+import type { Labelled } from '../check-labels.ts';
+import type { fleetKinds } from '../constants.ts';
+import { type FleetRight, referencesIn, rightsNeeded } from '../fleet-rights.ts';
+import { nodeMeta, nodeNamePattern, nodeNameRule } from '../node-meta.ts';
+import { buildCheck, type CheckDefinition, type CheckInput, checkInput, type Finding } from './check.ts';
+import { type Decoded, decode } from './decode.ts';
+import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
+import { duration, type Refuse, textOrList } from './fields.ts';
+import { type ParsedDefinition, type Path, problem } from './problem.ts';
+
+export type FleetKind = (typeof fleetKinds)[number];
+
+/** No two definitions may have the same one. Targets and cron jobs share the names of nodes, which queries compare without case. */
+export function uniqueName(kind: FleetKind, name: string): string {
+  return kind === 'fleet_checks' ? `check ${name}` : `node ${name.toLowerCase()}`;
+}
+
+/** Of one definition as JSON. */
+const sourceLengthMax = 64 * 1024;
+const agentsDefault = 3;
+const agentsMax = 9;
+const checksOfTargetMax = 100;
+const patternsMax = 64;
+/** As in Healthchecks. */
+const graceMsDefault = 3_600_000;
+
+/** These would describe the checking agent, and not the target. */
+const hostTypes: ReadonlySet<string> = new Set(
+  'alias clock disk docker file_age load memory os_service process ttl'.split(' '),
+);
+
+const selectKey = z
+  .strictObject({
+    node: textOrList.optional().describe('Node names, with `*` and `?`; a leading `!` excludes.'),
+    meta: z
+      .record(z.string(), textOrList)
+      .optional()
+      .describe('Values of `node_meta`, with the same patterns. All keys must match.'),
+  })
+  .optional();
+
+const nodeKeys = {
+  name: z.string().optional().describe('Its node name in the catalog.'),
+  meta: nodeMeta.optional().describe('Metadata of that node.'),
+  labels: labelsKey,
+  depends_on: dependsOnKey,
+};
+
+export const fleetInputs = {
+  fleet_checks: checkInput
+    .extend({ select: selectKey.describe('The hosts that run it; default: all.') })
+    .describe('A check for many hosts. Unlike a local check, it has affects_discovery: false by default.'),
+  targets: z
+    .strictObject({
+      ...nodeKeys,
+      address: boundedName.optional().describe('Its address in the catalog and in DNS.'),
+      from: z
+        .strictObject({
+          agents: z.int().min(1).max(agentsMax).optional().describe('How many check it; default: 3.'),
+          spread: z
+            .string()
+            .optional()
+            .describe('A key of `node_meta`: choose agents with different values.'),
+          select: selectKey.describe('The agents that may check it; default: all.'),
+        })
+        .optional(),
+      checks: z.array(checkInput).optional().describe('Checks over the network, or scripts.'),
+    })
+    .describe('Something without an agent, which several agents check.'),
+  cron_jobs: z
+    .strictObject({
+      ...nodeKeys,
+      cron: z.string().optional().describe('When the job starts: "0 3 * * *".'),
+      timezone: z.string().optional().describe('Time zone of cron; default: UTC.'),
+      every: duration.optional().describe('Instead of cron: the time from one success to the next.'),
+      grace: duration.optional().describe('How late the job may report its success; default: 1h.'),
+      notes: z.string().optional().describe('Free text, shown with its check.'),
+    })
+    .describe('A job that reports each run to a secret URL.'),
+};
+
+/** Patterns for `matchesPatterns`. Without any, all hosts match. */
+export interface Selector {
+  readonly node: readonly string[];
+  readonly meta: ReadonlyArray<readonly [key: string, patterns: readonly string[]]>;
+}
+
+export interface FleetCheckDefinition {
+  readonly definition: CheckDefinition;
+  readonly rights: readonly FleetRight[];
+  /** Only for a check with references: its JSON, from which the agent makes the `spec`. */
+  readonly source?: string;
+}
+
+export interface FleetCheck extends FleetCheckDefinition {
+  readonly name: string;
+  readonly select: Selector;
+}
+
+interface FleetNode {
+  readonly name: string;
+  readonly meta: Readonly<Record<string, string>>;
+}
+
+export interface Target extends FleetNode {
+  readonly address: string;
+  readonly agents: number;
+  /** '' for none. */
+  readonly spread: string;
+  readonly select: Selector;
+  readonly checks: readonly FleetCheckDefinition[];
+}
+
+export interface CronJob extends FleetNode, Labelled {
+  readonly notes: string;
+  readonly schedule: { readonly cron: string; readonly timezone: string } | { readonly everyMs: number };
+  readonly graceMs: number;
+}
+
+export interface FleetDefinitions {
+  fleet_checks: FleetCheck;
+  targets: Target;
+  cron_jobs: CronJob;
+}
+
+interface Parsing {
+  readonly value: unknown;
+  readonly decoded: Decoded<unknown>;
+  readonly found: Finding;
+  readonly refuse: Refuse;
+}
+
+type Raw<Kind extends FleetKind> = z.output<(typeof fleetInputs)[Kind]>;
+
+const builders: {
+  [Kind in FleetKind]: (raw: Raw<Kind>, parsing: Parsing) => FleetDefinitions[Kind] | null;
+} = { fleet_checks: buildFleetCheck, targets: buildTarget, cron_jobs: buildCronJob };
+
+/** Parses one item of the list `kind`, and reports all problems at once. Durations need a unit. */
+export function parseFleetDefinition<Kind extends FleetKind>(
+  kind: Kind,
+  value: unknown,
+): ParsedDefinition<FleetDefinitions[Kind]> {
+  if (JSON.stringify(value).length > sourceLengthMax) {
+    return { ok: false, errors: [problem([], `is longer than ${sourceLengthMax / 1024} KiB`)] };
+  }
+  const decoded = decode(fleetInputs[kind], value, { numericDurations: 'refused' });
+  const found: Finding = { errors: [...decoded.problems], warnings: [] };
+  if (decoded.raw === undefined) return { ok: false, errors: found.errors };
+  const refuse: Refuse = (key, message) => found.errors.push(problem(decoded.spelt([key].flat()), message));
+  const definition = builders[kind](decoded.raw as Raw<Kind>, { value, decoded, found, refuse });
+  // The servers would publish the value with the rest of the catalog.
+  if (hasReference(JSON.stringify(definition, (key, inner) => (checkOwnKeys.has(key) ? null : inner)))) {
+    refuse([], 'may refer to files and variables only in the keys of a check type, such as http or header');
+  }
+  if (found.errors.length > 0) return { ok: false, errors: found.errors };
+  return { ok: true, definition: definition!, warnings: found.warnings };
+}
+
+/** The parts of an `FleetCheckDefinition` that only its agent uses. */
+const checkOwnKeys: ReadonlySet<string> = new Set(['spec', 'source']);
+
+function hasReference(text = ''): boolean {
+  return referencesIn(text).length > 0;
+}
+
+function buildFleetCheck({ select, ...raw }: Raw<'fleet_checks'>, parsing: Parsing): FleetCheck | null {
+  const check = buildCheckDefinition({ affects_discovery: false, ...raw }, [], parsing);
+  if (raw.deregister_critical_service_after !== undefined && raw.affects_discovery !== true) {
+    parsing.refuse(
+      'deregister_critical_service_after',
+      'removes the service from discovery, so it needs affects_discovery: true',
+    );
+  }
+  const selector = selectorOf(select, ['select'], parsing.refuse);
+  return check && { ...check, name: check.definition.id, select: selector };
+}
+
+function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
+  const { refuse, decoded } = parsing;
+  const { from = {}, address = '', checks: given = [] } = raw;
+  if (address !== '' && !isHost(address)) refuse('address', 'is neither an IP address nor a host name');
+  if (given.length === 0 && !decoded.isFaulty(['checks'])) refuse('checks', 'needs at least one check');
+  if (given.length > checksOfTargetMax) refuse('checks', `must have at most ${checksOfTargetMax} checks`);
+  const ids = new Set<string>();
+  const checks = given.slice(0, checksOfTargetMax).flatMap((own, index) => {
+    const at = ['checks', index];
+    const labels = { ...raw.labels, ...own.labels };
+    const dependsOn = [...(raw.depends_on ?? []), ...(own.depends_on ?? [])];
+    const check = buildCheckDefinition({ ...own, labels, depends_on: dependsOn }, at, parsing);
+    if (check === null) return [];
+    const { id, spec, serviceId } = check.definition;
+    if (ids.has(id)) refuse(at, `the check id "${id}" is taken in this target; give it another id`);
+    ids.add(id);
+    if (hostTypes.has(spec.type)) {
+      refuse(at, `a check of type ${spec.type} says nothing about a target: put it into fleet_checks`);
+    }
+    if (serviceId !== '') refuse([...at, 'service_id'], 'cannot be used: a target has no services');
+    if (own.status !== undefined) refuse([...at, 'status'], 'cannot be used: the agents decide the status');
+    return [check];
+  });
+  return {
+    ...nodeOf(raw, parsing),
+    address,
+    agents: from.agents ?? agentsDefault,
+    spread: from.spread ?? '',
+    select: selectorOf(from.select, ['from', 'select'], refuse),
+    checks,
+  };
+}
+
+function buildCronJob(raw: Raw<'cron_jobs'>, parsing: Parsing): CronJob {
+  const { refuse, decoded } = parsing;
+  const { cron, every, timezone = 'UTC', grace = graceMsDefault } = raw;
+  if (cron !== undefined) {
+    const parsed = parseCron(cron, timezone);
+    if (!parsed.ok && parseCron(cron, 'UTC').ok)
+      refuse('timezone', 'must be a time zone such as Europe/Berlin');
+    else if (!parsed.ok) refuse('cron', parsed.message);
+    if (every !== undefined) refuse('every', 'cannot be combined with cron');
+  } else if (every === undefined) {
+    if (!decoded.isFaulty(['cron']) && !decoded.isFaulty(['every'])) refuse([], 'needs cron or every');
+  } else if (raw.timezone !== undefined) refuse('timezone', 'has no effect without cron');
+  if (every !== undefined && every < 1_000) refuse('every', 'must be at least 1s');
+  if (grace < 1_000) refuse('grace', 'must be at least 1s');
+  const labels = labelsOf(raw.labels, refuse);
+  const dependsOn = dependenciesOf(raw.depends_on, refuse);
+  return {
+    ...nodeOf(raw, parsing),
+    notes: raw.notes ?? '',
+    schedule: cron === undefined ? { everyMs: every ?? 0 } : { cron, timezone },
+    graceMs: grace,
+    ...(labels !== undefined && { labels }),
+    ...(dependsOn.length > 0 && { dependsOn }),
+  };
+}
+
+function nodeOf({ name, meta = {} }: Raw<'cron_jobs' | 'targets'>, { refuse, decoded }: Parsing): FleetNode {
+  if (name === undefined) {
+    if (!decoded.isFaulty(['name'])) refuse([], 'needs a name');
+  } else if (!nodeNamePattern.test(name)) refuse('name', nodeNameRule);
+  return { name: name ?? '', meta };
+}
+
+/** A value with a reference is validated by the agent, which knows what it stands for. */
+function buildCheckDefinition(
+  raw: CheckInput,
+  at: Path,
+  { value, decoded, found }: Parsing,
+): FleetCheckDefinition | null {
+  const own: Finding = { errors: [], warnings: found.warnings };
+  const definition = buildCheck(raw, at, decoded, null, own);
+  const textAt = (path: Path) => JSON.stringify(path.reduce((inner, key) => Object(inner)[key], value));
+  const ofKnownValues = own.errors.filter(
+    ({ path }) => path.length <= at.length || !hasReference(textAt(path)),
+  );
+  found.errors.push(...ofKnownValues);
+  if (definition === null) return null;
+  const source = textAt(decoded.spelt(at));
+  const rights = rightsNeeded(definition.spec, source);
+  return { definition, rights, ...(hasReference(source) && { source }) };
+}
+
+function selectorOf(raw: z.output<typeof selectKey>, at: Path, refuse: Refuse): Selector {
+  const patternsOf = (given: string | string[], key: Path) => {
+    const patterns = [given].flat();
+    // An empty list would select all hosts, which is hardly what its author meant.
+    if (patterns.length === 0 || patterns.includes('')) refuse([...at, ...key], 'must not be empty');
+    if (patterns.length > patternsMax) refuse([...at, ...key], `must have at most ${patternsMax} patterns`);
+    return patterns;
+  };
+  return {
+    node: raw?.node === undefined ? [] : patternsOf(raw.node, ['node']),
+    meta: Object.entries(raw?.meta ?? {}).map(([key, given]) => [key, patternsOf(given, ['meta', key])]),
+  };
+}
+
+/** The check in the `source` of an `FleetCheckDefinition`, after its references were resolved. */
+export function parseResolvedCheck(value: unknown): ParsedDefinition<CheckDefinition> {
+  const decoded = decode(fleetInputs.fleet_checks, value);
+  const found: Finding = { errors: [...decoded.problems], warnings: [] };
+  const { select: _, ...raw } = decoded.raw ?? {};
+  const definition = buildCheck(raw, [], decoded, null, found);
+  if (definition === null || found.errors.length > 0) return { ok: false, errors: found.errors };
+  return { ok: true, definition, warnings: found.warnings };
+}

@@ -1,0 +1,155 @@
+/** Answers hosts that enroll or rejoin; see `proto/enrollment/exchange.ts`. A caller without a valid token causes no write and no signature. */
+
+import { hashSecret } from '../../proto/acl/secret.ts';
+import {
+  type Answer,
+  type Greeting,
+  type Refusal,
+  type RejoinAnswer,
+  type RejoinRequest,
+  readMessage,
+  sendMessage,
+} from '../../proto/enrollment/exchange.ts';
+import { isExpected } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
+import { sourceOf } from '../../proto/listeners/connection-budget.ts';
+import { RefusalLog } from '../../proto/listeners/refusal-log.ts';
+import type { Logger } from '../../proto/logger.ts';
+import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
+import type { ParamsOf } from '../../proto/rpc.ts';
+import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
+import { enrollmentRequest, rejoinRequest } from '../../proto/schema/rpc/enrollment.ts';
+import { refusalOf } from '../fsm/enrollment/rules.ts';
+import type { Authority } from './authority.ts';
+import { answerRejoin, otherServers, type RejoinPorts, runningMember } from './rejoin.ts';
+
+export interface EnrollmentExchangesPorts extends RejoinPorts {
+  readonly authority: Authority;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  onBug(error: unknown, where: string): void;
+}
+
+/** In a minute. Further refusals are neither logged one by one nor sent to the leader. */
+export const refusalsPerAddressMax = 5;
+export const refusalsMax = 50;
+const requestTimeoutMs = 5_000;
+
+export class EnrollmentExchanges {
+  readonly #ports: EnrollmentExchangesPorts;
+  readonly #open = new Set<ByteStream>();
+  readonly #refusals: RefusalLog;
+  #isStopped = false;
+
+  constructor(ports: EnrollmentExchangesPorts) {
+    this.#ports = ports;
+    this.#refusals = new RefusalLog(ports.clock, ports.logger, {
+      what: 'enrollments',
+      linesPerSourceMax: refusalsPerAddressMax,
+      linesMax: refusalsMax,
+    });
+  }
+
+  /** Never rejects. The stream stays in the budget of the RPC port, which limits their number. */
+  async accept(stream: ByteStream): Promise<void> {
+    if (this.#isStopped) return stream.destroy();
+    const { authority, clock } = this.#ports;
+    this.#open.add(stream);
+    const timer = clock.after(requestTimeoutMs, () => stream.destroy());
+    try {
+      const { ca, datacenter } = authority;
+      sendMessage(stream, {
+        ca,
+        datacenter,
+        nowMs: clock.wallMs(),
+        seenAddress: stream.remote.host,
+      } satisfies Greeting);
+      const request = await readMessage(stream);
+      timer.cancel();
+      const rejoin = parseUntrusted(rejoinRequest, request).data;
+      sendMessage(stream, await (rejoin ? this.#rejoin(rejoin, stream) : this.#answer(request, stream)));
+      stream.end();
+    } catch (error) {
+      // Each host closes its first connections after the greeting.
+      if (!isExpected(error)) this.#ports.onBug(error, 'enrollment');
+      stream.destroy();
+    } finally {
+      timer.cancel();
+      this.#open.delete(stream);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#refusals.endPeriod();
+    for (const stream of this.#open) stream.destroy();
+  }
+
+  /**
+   * The leader decides, because this server may not have the newest token yet. After too many refusals it is asked only if this
+   * server has no objection, so that valid hosts behind the same address still enroll.
+   */
+  async #decide(params: ParamsOf<'enrollment.enroll'>, address: string): Promise<Refusal | null> {
+    const { state, clock, rpc } = this.#ports;
+    const known = this.#refusals.isOverLimit(sourceOf(address)) ? state() : null;
+    const refusal = known && refusalOf(known, params, clock.wallMs());
+    if (refusal?.outcome === 'refused') return refusal;
+    return (await rpc().call('enrollment.enroll', params)).refusal;
+  }
+
+  async #rejoin(request: RejoinRequest, stream: ByteStream): Promise<RejoinAnswer> {
+    const { remote } = stream;
+    const shown = stream.certificate?.() ?? null;
+    const answer = await answerRejoin(this.#ports, request, shown);
+    if (answer.outcome === 'removed' && !this.#isStopped) {
+      const text = `${shown!.enrolledAs} (${remote.host}): it asked for the gossip key, but was removed from the cluster`;
+      this.#refusals.add(sourceOf(remote.host), `did not enroll ${text}`);
+    }
+    return answer;
+  }
+
+  async #answer(message: unknown, stream: ByteStream): Promise<Answer> {
+    const { authority, logger, keyring } = this.#ports;
+    const request = parseUntrusted(enrollmentRequest, message).data;
+    const certificate = stream.certificate?.();
+    if (request === undefined || certificate?.isP256 !== true) {
+      const message =
+        'the server does not understand the request: use the same version of rollcall on both hosts';
+      return { outcome: 'refused', message, isEnrolled: false };
+    }
+    const host = { ...request.host, publicKey: certificate.publicKey };
+    // A copy has the key and the name of its original. Its request would count as a repetition, and replace the original's tokens.
+    const member = runningMember(this.#ports, host.node);
+    const hasEnrolled = this.#ports.state()?.enrolledNodes.get(host.node)?.publicKey === host.publicKey;
+    if (
+      hasEnrolled &&
+      member &&
+      member.address !== request.address &&
+      member.nodeId !== request.runningNodeId
+    )
+      return { outcome: 'runsElsewhere', address: member.address };
+    const who = `${host.node} (${stream.remote.host})`;
+    try {
+      const params = { host, joinSecretHash: hashSecret(request.secret), clusterId: request.clusterId };
+      const refusal = await this.#decide(params, stream.remote.host);
+      if (refusal?.outcome === 'refused' && !this.#isStopped)
+        this.#refusals.add(sourceOf(stream.remote.host), `did not enroll ${who}: ${refusal.message}`);
+      if (refusal !== null) return refusal;
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      if (error.code === 'BAD_REQUEST')
+        return { outcome: 'refused', message: error.message, isEnrolled: false };
+      return { outcome: 'unavailable', message: error.message };
+    }
+    logger.info(`enrolled ${who} as a ${host.role}`);
+    return {
+      outcome: 'granted',
+      certificate: await authority.issue(host),
+      caKey: host.role === 'server' ? authority.caKey : null,
+      certificateTtlMs: authority.certificateTtlMs,
+      gossipKey: Buffer.from(keyring().keys[0]!).toString('base64'),
+      servers: otherServers(this.#ports, host.node),
+      member,
+    };
+  }
+}

@@ -1,0 +1,45 @@
+/** What one agent has to run: the fleet checks that select its host, and the targets that it was assigned. */
+import { createHash } from 'node:crypto';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
+import type { AgentWork } from '../../proto/schema/rpc/fleet.ts';
+import { mapSliced } from '../../proto/slices/lists.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import { isSelected, parsed } from '../fsm/fleet/definitions.ts';
+import { workTopics } from '../fsm/fleet/state.ts';
+import type { State } from '../fsm/state.ts';
+
+/** Rises whenever the work of this agent may have changed; at least 1. */
+export function workIndex({ catalog }: Readonly<State>, node: string): number {
+  return Math.max(1, ...workTopics(node).map((topic) => catalog.indexes.of(topic)));
+}
+
+/** `work` is null if it has the digest that the agent knows. The digest of no work is ''. Throws PROTOCOL as `parsed` does. */
+export function* workOf(
+  state: Readonly<State>,
+  host: Pick<NodeRow, 'name' | 'meta'>,
+  known: string,
+): Work<{ index: number; digest: string; work: AgentWork | null }> {
+  // All rows are read in the first step, because the state changes between steps.
+  const index = workIndex(state, host.name);
+  const fleetRows = [...state.fleet.fleet_checks.values()];
+  const targetRows = [...(state.agentTargets.get(host.name) ?? [])]
+    .sort()
+    .map((name) => state.fleet.targets.get(name)!);
+  const checkRows = fleetRows.filter((row) => isSelected(parsed('fleet_checks', row).select, host));
+  const hash = createHash('sha256');
+  yield* mapSliced([...checkRows, ...targetRows], ({ revision, source }) =>
+    hash.update(`${revision} ${source}\n`),
+  );
+  const digest = checkRows.length + targetRows.length === 0 ? '' : hash.digest('hex');
+  if (digest === known) return { index, digest, work: null };
+  const checks = checkRows.map((row) => {
+    const { name: _name, select: _select, ...check } = parsed('fleet_checks', row);
+    return check;
+  });
+  const targets = yield* mapSliced(targetRows, (row) => ({
+    name: row.name,
+    revision: row.revision,
+    checks: parsed('targets', row).checks,
+  }));
+  return { index, digest, work: { checks, targets } };
+}

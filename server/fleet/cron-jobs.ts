@@ -1,0 +1,92 @@
+/** Cron jobs, with the rules of Healthchecks: a job is critical if it reports a failure, or no success until its grace time ends. */
+import { ExpectedError } from '../../proto/errors.ts';
+import type { ParamsOf } from '../../proto/rpc.ts';
+import type { CronJob } from '../../proto/schema/definitions/fleet.ts';
+import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
+import { every } from '../../proto/tasks.ts';
+import { parseCron } from '../../proto/text/cron.ts';
+import { formatDuration } from '../../proto/text/duration.ts';
+import type { CronDeadline, CronPing } from '../fsm/fleet/commands.ts';
+import { parsed, parsedOrNull, unreadableText } from '../fsm/fleet/definitions.ts';
+import { type CronRun, cronCheckId } from '../fsm/fleet/state.ts';
+import type { State } from '../fsm/state.ts';
+import type { LeaderContext } from '../leader/context.ts';
+
+/** A success this shortly before the scheduled time is that of the scheduled run: the clock of its host may be ahead. */
+const earlyMsMax = 10_000;
+/** A new leader waits this long for the reports that clients repeat because there was no leader. */
+const firstLateMs = 10_000;
+const jobsPerCommandMax = 500;
+
+/** When a job that has reported or was defined at `fromMs` is late. All times are Unix milliseconds. */
+export function dueAfter({ schedule, graceMs }: CronJob, fromMs: number): number {
+  if ('everyMs' in schedule) return fromMs + schedule.everyMs + graceMs;
+  const cron = parseCron(schedule.cron, schedule.timezone);
+  const nextMs = cron.ok ? cron.next(fromMs + Math.min(earlyMsMax, graceMs / 2)) : null;
+  return nextMs === null ? lastDateMs : nextMs + graceMs;
+}
+
+/** The end of the year 9999, for a schedule that has no further time. */
+const lastDateMs = 253_402_300_799_000;
+
+/** The command for a report; null if it changes nothing. Throws NOT_FOUND for an unknown secret. */
+export function pingCommand(
+  state: Readonly<State>,
+  { secret, signal, body }: ParamsOf<'cron.ping'>,
+  nowMs: number,
+): CronPing | null {
+  const run = state.cronRuns.get(state.cronSecrets.get(secret) ?? '');
+  if (run === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
+  if (signal === 'log') return null;
+  const job = parsed('cron_jobs', state.fleet.cron_jobs.get(run.name)!);
+  if (signal === 'start') return { secret, status: 'started', graceMs: job.graceMs };
+  const isSuccess = signal === 'success' || signal === 0;
+  const failure = signal === 'fail' ? 'failed' : `failed with exit code ${signal}`;
+  const length = run.startedMs === null ? '' : ` after ${wholeSeconds(nowMs - run.startedMs)}`;
+  const output = `The job ${isSuccess ? 'succeeded' : failure}${length}.\n${body}`.trim();
+  return { secret, status: isSuccess ? 'passing' : 'critical', output, dueMs: dueAfter(job, nowMs) };
+}
+
+/** Gives new jobs their first deadline, and marks those as critical that have missed theirs. */
+export function watchCronJobs(
+  { clock, state, propose }: Pick<LeaderContext, 'clock' | 'state' | 'propose'>,
+  signal: AbortSignal,
+): Promise<void> {
+  const lateFromMs = clock.nowMs() + firstLateMs;
+  return every({ clock, signal, intervalMs: 1_000 }, async () => {
+    if (state().cronRuns.size === 0) return;
+    const jobs = await runSliced(clock, deadlines(state(), clock.wallMs(), clock.nowMs() >= lateFromMs));
+    if (jobs.length > 0) await propose({ kind: 'cron.deadlines', v: 1, jobs });
+  });
+}
+
+function* deadlines(state: Readonly<State>, nowMs: number, mayBeLate: boolean): Work<CronDeadline[]> {
+  const isLate = ({ name, dueMs }: CronRun) =>
+    mayBeLate && dueMs! <= nowMs && state.catalog.check(name, cronCheckId)?.status !== 'critical';
+  const runs = [...state.cronRuns.values()].filter((run) => run.dueMs === null || isLate(run));
+  const rows = runs
+    .slice(0, jobsPerCommandMax)
+    .map((run) => [run, state.fleet.cron_jobs.get(run.name)!] as const);
+  const jobs: CronDeadline[] = [];
+  for (const [run, row] of rows) {
+    const { name, dueMs } = run;
+    const job = parsedOrNull('cron_jobs', row);
+    if (dueMs === null) jobs.push({ name, dueMs, firstDueMs: job === null ? nowMs : dueAfter(job, nowMs) });
+    else jobs.push({ name, dueMs, output: job === null ? unreadableText(row) : lateText(run, job, dueMs) });
+    yield;
+  }
+  return jobs;
+}
+
+function lateText({ startedMs, reportedMs }: CronRun, { graceMs }: CronJob, dueMs: number): string {
+  const time = (ms: number) => new Date(ms).toISOString().replace(/\.\d+Z/, 'Z');
+  const what =
+    startedMs === null
+      ? `The job was due at ${time(dueMs - graceMs)}, and has reported no success within its grace time of ${formatDuration(graceMs)}.`
+      : `The job started at ${time(startedMs)}, and had reported no end by ${time(dueMs)}.`;
+  return `${what} ${reportedMs === null ? 'It has never reported the end of a run.' : `Its last run ended at ${time(reportedMs)}.`}`;
+}
+
+function wholeSeconds(ms: number): string {
+  return formatDuration(Math.max(0, Math.round(ms / 1_000)) * 1_000);
+}

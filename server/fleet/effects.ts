@@ -1,0 +1,126 @@
+/** Tells the author of an `apply` which hosts it affects, and what will not work as written. */
+import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
+import type { FleetCheck, Target } from '../../proto/schema/definitions/fleet.ts';
+import type { FleetChange } from '../../proto/schema/rpc/fleet.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import { agentNodes, isSelected, parsedOrNull, refusalOn } from '../fsm/fleet/definitions.ts';
+import type { FleetRow } from '../fsm/fleet/state.ts';
+import type { State } from '../fsm/state.ts';
+import { requirementsKey } from '../targets/assign.ts';
+import type { Plan } from './plan.ts';
+
+const hostNamesMax = 20;
+const warningsMax = 100;
+
+/** The warnings are about all given definitions, so that repeating an `apply` shows whether they still hold. */
+export function* effectsOf(
+  state: Readonly<State>,
+  plan: Plan,
+): Work<{ changes: FleetChange[]; warnings: string[] }> {
+  const agents = agentNodes(state).filter((row) => row.state !== 'left');
+  const hostsOf = ({ select, definition: { serviceId } }: FleetCheck) =>
+    agents.filter(
+      (row) =>
+        isSelected(select, row) &&
+        (serviceId === '' || state.catalog.service(row.name, serviceId) !== undefined),
+    );
+  const affected = (before: FleetRow | undefined, after: FleetCheck | null) => {
+    const checks = [before === undefined ? null : parsedOrNull('fleet_checks', before), after];
+    const runningOn = (check: FleetCheck) =>
+      hostsOf(check).filter((host) => localCheckOn(state, host, check)?.serviceId !== '');
+    const names = new Set(
+      checks.flatMap((check) => (check === null ? [] : runningOn(check).map(({ name }) => name))),
+    );
+    return { count: names.size, names: [...names].sort().slice(0, hostNamesMax) };
+  };
+  const changes: FleetChange[] = [];
+  for (const { kind, source, definition, before } of plan.changed) {
+    const hosts = kind === 'fleet_checks' ? affected(before, definition) : null;
+    changes.push({ kind, name: definition.name, before: before?.source ?? null, after: source, hosts });
+    yield;
+  }
+  for (const row of plan.removed) {
+    const { kind, name, source } = row;
+    changes.push({
+      kind,
+      name,
+      before: source,
+      after: null,
+      hosts: kind === 'fleet_checks' ? affected(row, null) : null,
+    });
+    yield;
+  }
+  const warnings: string[] = [];
+  // Thousands of targets usually have the same requirements, and then the same warning.
+  const targets = new Map<string, [first: Target, names: string[]]>();
+  for (const { kind, definition } of plan.given) {
+    if (kind === 'fleet_checks') warnings.push(...fleetWarnings(state, definition, hostsOf(definition)));
+    if (kind === 'targets') {
+      const key = `${definition.agents} ${requirementsKey(definition)}`;
+      const group = targets.get(key) ?? [definition, []];
+      targets.set(key, group);
+      group[1].push(definition.name);
+    }
+    yield;
+  }
+  for (const [target, names] of targets.values()) {
+    const warning = targetWarning(target, agents);
+    if (warning !== null) warnings.push(`targets ${joinNames(names)}: ${warning}`);
+    yield;
+  }
+  const omitted = warnings.length - warningsMax;
+  return {
+    changes,
+    warnings: omitted > 0 ? [...warnings.slice(0, warningsMax), `${omitted} more warnings`] : warnings,
+  };
+}
+
+/**
+ * The check of this host that has the id of the fleet check, but is not the fleet check. A check of the node always overrides the fleet
+ * check, because only a file or `node:write` can define it. For a check of a service, only the agent knows who has defined it.
+ */
+function localCheckOn({ catalog }: Readonly<State>, host: NodeRow, check: FleetCheck): CheckRow | undefined {
+  const row = catalog.check(host.name, check.definition.id);
+  return row?.definition.FleetCheck ? undefined : row;
+}
+
+function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonly NodeRow[]): string[] {
+  const subject = `fleet_checks ${check.name}`;
+  const { serviceId } = check.definition;
+  if (hosts.length === 0) {
+    const service = serviceId === '' ? '' : ` and has the service "${serviceId}"`;
+    return [`${subject}: no host matches its selector${service}, so it runs nowhere until one does`];
+  }
+  const refusing = new Map<string, string[]>();
+  const withServiceCheck: string[] = [];
+  for (const row of hosts) {
+    const local = localCheckOn(state, row, check);
+    if (local?.serviceId) withServiceCheck.push(row.name);
+    const reason = local?.serviceId === '' ? 'a local check has the same id' : refusalOn(row, [check]);
+    if (reason === null) continue;
+    const names = refusing.get(reason) ?? [];
+    refusing.set(reason, names);
+    names.push(row.name);
+  }
+  const warnings = [...refusing].map(
+    ([reason, names]) => `${subject}: will not run on ${joinNames(names)}, because ${reason}`,
+  );
+  if (withServiceCheck.length === 0) return warnings;
+  return [
+    ...warnings,
+    `${subject}: a service on ${joinNames(withServiceCheck)} has a check with the same id. If that check comes from a file or from a token with node:write, the fleet check will not run there. Otherwise the service loses its check`,
+  ];
+}
+
+function targetWarning({ select, checks, spread }: Target, agents: readonly NodeRow[]): string | null {
+  const selected = agents.filter((row) => isSelected(select, row));
+  if (selected.length === 0)
+    return 'no agent matches the selector, so the status stays unknown until one does';
+  const able = selected.filter((row) => refusalOn(row, checks) === null);
+  if (able.length === 0) return `no agent will check, because ${refusalOn(selected[0]!, checks)}`;
+  if (spread !== '' && !able.some(({ meta }) => meta !== null && Object.hasOwn(meta, spread))) {
+    return `no agent has "${spread}" in its node_meta, so spread has no effect`;
+  }
+  return null;
+}

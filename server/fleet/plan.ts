@@ -1,0 +1,190 @@
+/** Compares the definitions of an `apply` with the stored ones, and makes the command that stores them. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { ExpectedError } from '../../proto/errors.ts';
+import { hostRandom } from '../../proto/host-random.ts';
+import { withLabels } from '../../proto/schema/check-labels.ts';
+import { fleetKinds } from '../../proto/schema/constants.ts';
+import {
+  type CronJob,
+  type FleetDefinitions,
+  type FleetKind,
+  parseFleetDefinition,
+  uniqueName,
+} from '../../proto/schema/definitions/fleet.ts';
+import { type FleetSource, fleetDefinitionsMax } from '../../proto/schema/rpc/fleet.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import { makeSecret } from '../../proto/text/own-secrets.ts';
+import { tryParseJson } from '../../proto/text/try-parse-json.ts';
+import { type Definitions, type PutDefinition, takenName } from '../fsm/fleet/commands.ts';
+import { parsedOrNull } from '../fsm/fleet/definitions.ts';
+import { cronCheckId, type FleetRow } from '../fsm/fleet/state.ts';
+import { sharedLimits } from '../fsm/shared-limits.ts';
+import type { State } from '../fsm/state.ts';
+
+/** Names of each action in the event. */
+const namesMax = 100;
+
+/** A definition of the request, with the row that it replaces. */
+export type Given = {
+  [Kind in FleetKind]: {
+    readonly kind: Kind;
+    readonly source: string;
+    readonly definition: FleetDefinitions[Kind];
+    readonly before: FleetRow | undefined;
+  };
+}[FleetKind];
+
+export interface Plan {
+  /** The `fleetRevision` before the first definition was compared. */
+  readonly after: number;
+  readonly given: readonly Given[];
+  /** Those of `given` that are new or differ. */
+  readonly changed: readonly Given[];
+  readonly removed: readonly FleetRow[];
+}
+
+/** Throws BAD_REQUEST for an invalid definition, a name that is used twice or by another node, and for too many definitions. */
+export function* planApply(
+  state: Readonly<State>,
+  sources: readonly FleetSource[],
+  prune: boolean,
+): Work<Plan> {
+  const after = state.fleetRevision;
+  const given = new Map<string, Given>();
+  const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
+  for (const { kind, source } of sources) {
+    const at = `${kind}[${counts[kind]++}]`;
+    const definition = parseGiven(kind, source, at);
+    const key = uniqueName(kind, definition.name);
+    if (given.has(key)) throw invalid(`${at}: the name "${definition.name}" is used twice`);
+    given.set(key, { kind, source, definition, before: state.fleet[kind].get(definition.name) } as Given);
+    yield;
+  }
+  const all = [...given.values()];
+  const replaced = new Set(all.map(({ before }) => before));
+  const others = fleetKinds
+    .flatMap((kind) => [...state.fleet[kind].values()])
+    .filter((row) => !replaced.has(row));
+  const changed = all.filter(
+    ({ before, source }) => before === undefined || !isSameJson(before.source, source),
+  );
+  const removed = prune ? others : [];
+  yield* refuseTooMany(all, prune ? [] : others);
+  const put = changed.map(({ kind, source, definition }) => ({ kind, source, name: definition.name }));
+  const taken = takenName(state, { put, remove: removed });
+  if (taken !== null) throw invalid(taken);
+  return { after, given: all, changed, removed };
+}
+
+function parseGiven(kind: FleetKind, source: string, at: string): FleetDefinitions[FleetKind] {
+  const result = parseFleetDefinition(kind, tryParseJson(source) ?? null);
+  if (result.ok) return result.definition;
+  const { path, message } = result.errors[0]!;
+  throw invalid(`${[at, ...path].join('.')}: ${message}`);
+}
+
+function isSameJson(one: string, other: string): boolean {
+  return one === other || isDeepStrictEqual(JSON.parse(one), JSON.parse(other));
+}
+
+function* refuseTooMany(given: readonly Given[], kept: readonly FleetRow[]): Work<void> {
+  const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
+  let length = 0;
+  for (const each of [...given, ...kept]) {
+    const { kind, source } = each;
+    const definition = 'definition' in each ? each.definition : parsedOrNull(kind, each);
+    counts[kind] += definition !== null && 'checks' in definition ? definition.checks.length : 1;
+    length += source.length;
+    yield;
+  }
+  const full = fleetKinds.find((kind) => counts[kind] > fleetDefinitionsMax[kind]);
+  if (full !== undefined) {
+    const what = full === 'targets' ? 'checks of targets' : full;
+    throw invalid(
+      `the servers would have ${counts[full]} ${what}, and the limit is ${fleetDefinitionsMax[full]}`,
+    );
+  }
+  if (length > sharedLimits.definitions.max) {
+    throw invalid(
+      `the servers would have more than ${sharedLimits.definitions.max / 1024 / 1024} MiB of definitions`,
+    );
+  }
+}
+
+function invalid(message: string): ExpectedError {
+  return new ExpectedError('BAD_REQUEST', message);
+}
+
+/** `by` is what the client says; `token` is the accessor id that the server has verified, or ''. */
+export interface Author {
+  readonly by: string;
+  readonly token: string;
+}
+
+export function commandOf(
+  { after, changed, removed }: Plan,
+  author: Author,
+  datacenter: string,
+): Definitions {
+  const remove = removed.map(({ kind, name }) => ({ kind, name }));
+  return { after, datacenter, put: changed.map(putOf), remove, event: eventOf({ changed, removed }, author) };
+}
+
+function putOf({ kind, source, definition, before }: Given): PutDefinition {
+  const common = { kind, name: definition.name, source };
+  if (kind === 'fleet_checks') return common;
+  const { meta } = definition;
+  if (kind === 'targets') {
+    const checks = definition.checks.map(({ definition: check }) => {
+      const { id, name, notes, spec } = check;
+      return { id, name, notes, type: spec.type, definition: withLabels(check) };
+    });
+    return { ...common, node: { address: definition.address, meta, checks } };
+  }
+  // A job has no start period, and is not failing while it waits for its first run.
+  const labels = withLabels({ ...definition, startPeriodMs: 0, cron: definition.schedule });
+  const check = {
+    id: cronCheckId,
+    name: 'Cron job',
+    notes: definition.notes,
+    type: 'cron_job',
+    definition: labels,
+  };
+  const isSame = before !== undefined && hasSameTimes(parsedOrNull(kind, before), definition);
+  return {
+    ...common,
+    node: { address: '', meta, checks: [check] },
+    ...(!isSame && { schedule: { secret: makeSecret(hostRandom()) } }),
+  };
+}
+
+function hasSameTimes(before: CronJob | null, job: CronJob): boolean {
+  return before?.graceMs === job.graceMs && isDeepStrictEqual(before.schedule, job.schedule);
+}
+
+/** Has only names, because definitions may contain passwords. */
+function eventOf(
+  { changed, removed }: Pick<Plan, 'changed' | 'removed'>,
+  { by, token }: Author,
+): Definitions['event'] {
+  const namesOf = (list: readonly Given[]) =>
+    list.map(({ kind, definition }) => `${kind}/${definition.name}`);
+  const actions = Object.entries({
+    Added: namesOf(changed.filter(({ before }) => before === undefined)),
+    Changed: namesOf(changed.filter(({ before }) => before !== undefined)),
+    Removed: removed.map(({ kind, name }) => `${kind}/${name}`),
+  });
+  const what = actions
+    .filter(([, names]) => names.length > 0)
+    .map(([action, names]) => `${action.toLowerCase()} ${joinNames(names)}`);
+  const lists = actions.map(([action, names]) => [
+    action,
+    { Count: names.length, Names: names.slice(0, namesMax) },
+  ]);
+  return {
+    Output: `${by || 'An API client'}${token === '' ? '' : ` (token ${token})`} ${what.join('; ')}`,
+    Evidence: { By: by, AccessorID: token, ...Object.fromEntries(lists) },
+  };
+}

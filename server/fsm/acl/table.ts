@@ -1,0 +1,291 @@
+/** Tokens and policies, with the commands of roles and auth methods from their own files. The messages are Consul's. */
+
+import { z } from 'zod';
+import { anonymousId } from '../../../proto/acl/access.ts';
+import {
+  type AclToken,
+  aclAuthMethod,
+  aclBindingRule,
+  aclPolicy,
+  aclRole,
+  aclToken,
+  type TokenInput,
+} from '../../../proto/schema/acl.ts';
+import type { WireBody } from '../../../proto/schema/command.ts';
+import { type ApplyResult, type CommandError, reject, unchanged } from '../outcome.ts';
+import { sharedLimits, tooMany } from '../shared-limits.ts';
+import { count, defineTable, sortedEntries } from '../table.ts';
+import {
+  applyAuthMethodDelete,
+  applyAuthMethodPut,
+  applyBindingRuleDelete,
+  applyBindingRulePut,
+} from './auth-methods.ts';
+import { applyRoleDelete, applyRolePut } from './roles.ts';
+import {
+  type AclChange,
+  type AclState,
+  emptyAclState,
+  linkError,
+  linkedIds,
+  managementPolicyId,
+  putToken,
+  removeToken,
+  writtenPolicies,
+  writtenTokens,
+} from './state.ts';
+
+export const aclTable = defineTable({
+  name: 'acl',
+  empty: () => ({ acl: emptyAclState() }),
+  records: {
+    acl: {
+      schema: z.object({ bootstrapIndex: count, index: count, cleanedSecond: count.optional() }),
+      save: ({ acl: { bootstrapIndex, index, cleanedSecond } }) =>
+        index === 1 ? [] : [{ bootstrapIndex, index, cleanedSecond }],
+      load({ acl }, row) {
+        acl.bootstrapIndex = row.bootstrapIndex;
+        acl.index = row.index;
+        acl.cleanedSecond = row.cleanedSecond ?? 0;
+      },
+    },
+    aclPolicy: {
+      schema: aclPolicy,
+      save: ({ acl }) => writtenPolicies(acl),
+      load: ({ acl }, row) => acl.policies.set(row.id, row),
+    },
+    aclRole: {
+      schema: aclRole,
+      save: ({ acl }) => sortedEntries(acl.roles).map(([, row]) => row),
+      load: ({ acl }, row) => acl.roles.set(row.id, row),
+    },
+    aclAuthMethod: {
+      schema: aclAuthMethod,
+      save: ({ acl }) => sortedEntries(acl.authMethods).map(([, row]) => row),
+      load: ({ acl }, row) => acl.authMethods.set(row.name, row),
+    },
+    aclBindingRule: {
+      schema: aclBindingRule,
+      save: ({ acl }) => sortedEntries(acl.bindingRules).map(([, row]) => row),
+      load: ({ acl }, row) => acl.bindingRules.set(row.id, row),
+    },
+    aclToken: {
+      schema: aclToken,
+      save: ({ acl }) => writtenTokens(acl),
+      load: ({ acl }, row) => putToken(acl, row),
+    },
+  },
+  /** A snapshot from before the first token changes nothing: it would lock out everybody. */
+  restore({ state, index }, { acl }, { shiftMs }) {
+    if (acl.index === 1) return;
+    for (const token of acl.tokens.values()) {
+      if (token.expiresElapsedMs === undefined) continue;
+      putToken(acl, { ...token, expiresElapsedMs: token.expiresElapsedMs + shiftMs });
+    }
+    // Hosts that have enrolled since the snapshot must not be locked out.
+    for (const token of state.acl.tokens.values()) if (token.enrolled !== undefined) putToken(acl, token);
+    Object.assign(state.acl, { ...acl, index });
+  },
+  commands: {
+    'acl.token.put': { level: 1, version: 1, apply: applyTokenPut },
+    'acl.token.delete': { level: 1, version: 1, apply: applyTokenDelete },
+    'acl.policy.put': { level: 1, version: 1, apply: applyPolicyPut },
+    'acl.policy.delete': { level: 1, version: 1, apply: applyPolicyDelete },
+    'acl.role.put': { level: 1, version: 1, apply: applyRolePut },
+    'acl.role.delete': { level: 1, version: 1, apply: applyRoleDelete },
+    'acl.authMethod.put': { level: 1, version: 1, apply: applyAuthMethodPut },
+    'acl.authMethod.delete': { level: 1, version: 1, apply: applyAuthMethodDelete },
+    'acl.bindingRule.put': { level: 1, version: 1, apply: applyBindingRulePut },
+    'acl.bindingRule.delete': { level: 1, version: 1, apply: applyBindingRuleDelete },
+    'acl.login': { level: 1, version: 1, apply: applyLogin },
+    'acl.bootstrap': { level: 1, version: 1, apply: applyBootstrap },
+  },
+});
+
+/** One workload must leave room for the logins of the others. */
+const tokensPerJwtMax = 100;
+
+function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.policy.put'>): ApplyResult {
+  const { acl } = change.state;
+  const before = acl.policies.get(policy.id);
+  if (create && before !== undefined) return reject('BAD_REQUEST', 'Invalid Policy: ID is already in use');
+  if (!create && before === undefined) {
+    return reject('BAD_REQUEST', `Invalid Policy: no Policy with ID ${JSON.stringify(policy.id)}`);
+  }
+  const sameName = [...acl.policies.values()].find(({ name }) => name === policy.name);
+  if (sameName !== undefined && sameName.id !== policy.id) {
+    const message = `Invalid Policy: A Policy with Name ${JSON.stringify(policy.name)} already exists`;
+    return reject('BAD_REQUEST', message);
+  }
+  if (policy.id === managementPolicyId) {
+    const message = 'Changing the Rules for the builtin global-management policy is not permitted';
+    return reject('BAD_REQUEST', message);
+  }
+  if (acl.policies.size >= sharedLimits.policies.max && create) {
+    return tooMany(sharedLimits.policies);
+  }
+  const { index } = change;
+  acl.policies.set(policy.id, { ...policy, createIndex: before?.createIndex ?? index, modifyIndex: index });
+  acl.index = index;
+  return {};
+}
+
+/** Tokens and roles lose the policy. An unknown id is no error, as in Consul. */
+function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delete'>): ApplyResult {
+  const { acl } = change.state;
+  if (id === managementPolicyId) {
+    return reject('BAD_REQUEST', 'Delete operation not permitted on the builtin global-management policy');
+  }
+  if (!acl.policies.delete(id)) return unchanged;
+  for (const token of [...acl.tokens.values()]) {
+    if (!token.policyIds.includes(id)) continue;
+    const policyIds = token.policyIds.filter((other) => other !== id);
+    putToken(acl, { ...token, policyIds, modifyIndex: change.index });
+  }
+  for (const role of acl.roles.values()) {
+    if (!role.policyIds.includes(id)) continue;
+    const policyIds = role.policyIds.filter((other) => other !== id);
+    acl.roles.set(role.id, { ...role, policyIds, modifyIndex: change.index });
+  }
+  acl.index = change.index;
+  return {};
+}
+
+/** Those that have expired by both clocks, so that a leader whose wall clock is ahead deletes no valid ones. `created` may reuse the ids of one. */
+function deleteExpiredTokens(change: AclChange, created: TokenInput | null): void {
+  const { acl, elapsedMs } = change.state;
+  for (const row of acl.tokens.values()) {
+    if (row.expiresMs === null || row.expiresMs > change.timeMs) continue;
+    const isReplaced = row.accessorId === created?.accessorId || row.secretHash === created?.secretHash;
+    if (isReplaced || (row.expiresElapsedMs ?? 0) <= elapsedMs) {
+      removeToken(acl, row);
+      // The command can still be rejected.
+      change.markChanged('acl');
+    }
+  }
+}
+
+function applyTokenPut(change: AclChange, { token, create }: WireBody<'acl.token.put'>): ApplyResult {
+  deleteExpiredTokens(change, create ? token : null);
+  return checkAndStore(change, token, create);
+}
+
+function checkAndStore(change: AclChange, token: TokenInput, create: boolean): ApplyResult {
+  const { acl, elapsedMs } = change.state;
+  const before = acl.tokens.get(token.accessorId);
+  const isExpired = (before?.expiresMs ?? Number.POSITIVE_INFINITY) <= change.timeMs;
+  const error = tokenError(acl, token, isExpired ? undefined : before, create);
+  if (error !== null) return { error };
+  store(change, token, before);
+  const expiresElapsedMs =
+    token.expiresInMs === null ? before?.expiresElapsedMs : elapsedMs + token.expiresInMs;
+  if (expiresElapsedMs !== undefined)
+    putToken(acl, { ...acl.tokens.get(token.accessorId)!, expiresElapsedMs });
+  return {};
+}
+
+export interface Login {
+  readonly token: TokenInput;
+  readonly authMethod: string;
+  /** `modifyIndex` of the auth method with which the leader has verified the JWT. */
+  readonly methodIndex: number;
+  readonly jwtHash: string;
+}
+
+function applyLogin(change: AclChange, { token, authMethod, methodIndex, jwtHash }: Login): ApplyResult {
+  const { acl } = change.state;
+  if (acl.authMethods.get(authMethod)?.modifyIndex !== methodIndex) {
+    return reject('BUSY', 'the auth method was changed during the login: try again');
+  }
+  // That reads all tokens. For each of many logins at once, it would delay Raft.
+  const second = Math.floor(change.state.elapsedMs / 1_000);
+  if (second !== acl.cleanedSecond) deleteExpiredTokens(change, null);
+  acl.cleanedSecond = second;
+  if ((acl.logins.byJwt.get(jwtHash) ?? 0) >= tokensPerJwtMax) {
+    return reject('BUSY', `too many tokens for this JWT (limit ${tokensPerJwtMax}): log out first`);
+  }
+  if (acl.logins.all >= sharedLimits.login_tokens.max) {
+    return tooMany(sharedLimits.login_tokens);
+  }
+  const result = checkAndStore(change, token, true);
+  if (!('error' in result))
+    putToken(acl, { ...acl.tokens.get(token.accessorId)!, login: { authMethod, jwtHash } });
+  return result;
+}
+
+function tokenError(
+  acl: AclState,
+  { accessorId, secretHash, policies, roles = [] }: TokenInput,
+  before: AclToken | undefined,
+  create: boolean,
+): CommandError | null {
+  const wrong = (message: string) => ({ code: 'BAD_REQUEST', message }) as const;
+  if (create && before !== undefined) return wrong('Invalid Token: AccessorID is already in use');
+  if (!create && before === undefined) return wrong(`Cannot find token ${JSON.stringify(accessorId)}`);
+  if (create && secretHash === null) return wrong('Invalid Token: SecretID is missing');
+  if (!create && secretHash !== null && secretHash !== before?.secretHash) {
+    return wrong('Changing a tokens SecretID is not permitted');
+  }
+  if (create && acl.accessors.has(secretHash ?? ''))
+    return wrong('Invalid Token: SecretID is already in use');
+  if (create && acl.tokens.size >= sharedLimits.tokens.max) {
+    return tooMany(sharedLimits.tokens).error;
+  }
+  const unknown = linkError(acl.policies, policies, 'policy') ?? linkError(acl.roles, roles, 'role');
+  return unknown === null ? null : wrong(unknown);
+}
+
+function store(
+  { state: { acl }, index, timeMs }: AclChange,
+  input: TokenInput,
+  before: AclToken | undefined,
+) {
+  const { secretHash, policies, roles = [], expiresInMs, ...rest } = input;
+  putToken(acl, {
+    ...rest,
+    ...(before?.enrolled && { enrolled: before.enrolled }),
+    ...(before?.login && { login: before.login }),
+    ...(roles.length > 0 && { roleIds: linkedIds(acl.roles, roles) }),
+    secretHash: secretHash ?? before?.secretHash ?? '',
+    policyIds: linkedIds(acl.policies, policies),
+    createdMs: before?.createdMs ?? timeMs,
+    expiresMs: expiresInMs === null ? (before?.expiresMs ?? null) : timeMs + expiresInMs,
+    createIndex: before?.createIndex ?? index,
+    modifyIndex: index,
+  });
+  acl.index = index;
+}
+
+/** An unknown token is no error, as in Consul. */
+function applyTokenDelete(change: AclChange, { accessorId }: WireBody<'acl.token.delete'>): ApplyResult {
+  const { acl } = change.state;
+  if (accessorId === anonymousId) {
+    return reject('BAD_REQUEST', 'Delete operation not permitted on the anonymous token');
+  }
+  const token = acl.tokens.get(accessorId);
+  if (token === undefined) return unchanged;
+  removeToken(acl, token);
+  acl.index = change.index;
+  return {};
+}
+
+/**
+ * Creates the first token with the management policy. With the secret of a token that has this policy already, it changes nothing,
+ * so that a configured secret can be bootstrapped at every start.
+ */
+function applyBootstrap(change: AclChange, { token, resetIndex }: WireBody<'acl.bootstrap'>): ApplyResult {
+  const { acl } = change.state;
+  const known = acl.tokens.get(acl.accessors.get(token.secretHash ?? '') ?? '');
+  if (known?.policyIds.includes(managementPolicyId) === true) return unchanged;
+  if (acl.bootstrapIndex !== 0 && resetIndex !== acl.bootstrapIndex) {
+    return reject(
+      'PERMISSION_DENIED',
+      `Permission denied: ACL bootstrap no longer allowed (reset index: ${acl.bootstrapIndex})`,
+    );
+  }
+  const error = tokenError(acl, token, acl.tokens.get(token.accessorId), true);
+  if (error !== null) return { error };
+  store(change, token, undefined);
+  acl.bootstrapIndex = change.index;
+  return {};
+}

@@ -1,0 +1,142 @@
+/** Records the availability of nodes and services while commands change the catalog. It needs no command of its own. */
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { CatalogChanges } from '../../catalog/catalog.ts';
+import type { Change } from '../change.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import { type Health, healthOfParts, type PartHealth } from './health.ts';
+import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf } from './state.ts';
+import { advance, type RecordTime, withGap } from './time.ts';
+import { emptyTrack, type Move, withMinimum, withMove } from './track.ts';
+
+export type RecordChange = Change<AvailabilityState & Pick<ProblemsState, 'absentNodes'>>;
+
+/** An absence that is reported late corrects only so many changes of each instance. */
+const changesMax = 6;
+
+/** Call it after each command, when the problems are up to date. */
+export function recordChanges(change: RecordChange, { nodes, services }: CatalogChanges): void {
+  // The first entry of a cluster can be a change of its members, which has no time.
+  if (change.timeMs === 0) return;
+  timeOf(change);
+  const newest = new Map<string, HealthEvent>();
+  for (const event of change.events) {
+    const { Kind, Node, Cause } = event;
+    const exit = newest.get(Node);
+    if (Cause === 'late' && (Kind === 'node.recovered' || Kind === 'node.joined') && exit !== undefined)
+      recordAbsence(change, Node, Date.parse(exit.ObservedAt), Date.parse(event.ObservedAt));
+    // Retiring a node that has left changes no row.
+    if (Kind === 'node.retired') recordNode(change, Node, change.timeMs);
+    if (event.ObservedAt !== '') newest.set(Node, event);
+  }
+  for (const node of nodes) {
+    const event = newest.get(node);
+    recordNode(change, node, event === undefined ? change.timeMs : Date.parse(event.ObservedAt));
+  }
+  for (const name of services) recordMinimum(change, name);
+}
+
+/** The servers have had no leader since this time, in Unix milliseconds. */
+export function recordLeaderless(change: RecordChange, sinceMs: number): void {
+  change.state.recordTime = withGap(timeOf(change), recordedOf(change, sinceMs));
+}
+
+/** Records what the catalog has for a node now. `observedMs`: when that became true, in Unix milliseconds. */
+export function recordNode(change: RecordChange, node: string, observedMs: number): void {
+  const { countedNodes, absentNodes } = change.state;
+  const known = countedNodes.get(node);
+  const row = change.catalog.node(node);
+  const state = row?.state ?? '';
+  let found: readonly PartHealth[] = [];
+  if (row !== undefined && state !== 'left') found = healthOfParts(change.catalog, row);
+  else if (absentNodes.has(node))
+    found = known?.parts.map(whileAbsent) ?? [{ ...wholeNode, health: 'failed' }];
+  if (known === undefined ? found.length === 0 : known.state === state && isSame(known, found)) return;
+  const atMs = Math.max(recordedOf(change, observedMs), known?.changedMs ?? Number.NEGATIVE_INFINITY);
+  const turn = (part: Pick<Part, 'service'>, before: Health, after: Health) =>
+    move(change, node, part.service, { fromMs: atMs, untilMs: Number.POSITIVE_INFINITY, before, after });
+  const former = new Map(known?.parts.map((part) => [part.id, part]));
+  const parts = found.map(({ id, service, health }): Part => {
+    const part = former.get(id)?.service === service ? former.get(id) : undefined;
+    if (part !== undefined) former.delete(id);
+    if (part !== undefined && healthOf(part) === health) return part;
+    turn({ service }, part === undefined ? 'absent' : healthOf(part), health);
+    return { id, service, changes: [...(part?.changes.slice(1 - changesMax) ?? []), [atMs, health]] };
+  });
+  for (const part of former.values()) turn(part, healthOf(part), 'absent');
+  if (parts.length === 0) countedNodes.delete(node);
+  else countedNodes.set(node, { state, changedMs: atMs, parts });
+}
+
+/** A share such as `50%` needs no record: fewer are healthy only if some are down. */
+export function recordMinimum(change: RecordChange, name: string): void {
+  const { present } = change.state.tracks.service;
+  const known = present.get(name);
+  if (known === undefined) return;
+  let minimum = 0;
+  for (const value of change.catalog.discovery.of(name)?.minimums.keys() ?? [])
+    if (typeof value === 'number') minimum = Math.max(minimum, value);
+  present.set(name, withMinimum(known, minimum, timeOf(change)));
+}
+
+const wholeNode = { id: '', service: '' };
+
+/** A host that is expected back has lost its rows, but its instances still count. */
+function whileAbsent(part: Part): PartHealth {
+  const { id, service } = part;
+  return { id, service, health: healthOf(part) === 'maintenance' ? 'maintenance' : 'failed' };
+}
+
+/** The node was away between two times in Unix milliseconds, and has returned. */
+function recordAbsence(change: RecordChange, node: string, goneMs: number, returnedMs: number): void {
+  const known = change.state.countedNodes.get(node);
+  const [sinceMs, endMs] = [recordedOf(change, goneMs), recordedOf(change, returnedMs)];
+  if (known === undefined || endMs <= sinceMs) return;
+  const parts = known.parts.map((part) => {
+    const changes = part.changes.flatMap(([startMs, before], at): Part['changes'] => {
+      const nextMs = part.changes[at + 1]?.[0] ?? Number.POSITIVE_INFINITY;
+      const [fromMs, untilMs] = [Math.max(startMs, sinceMs), Math.min(nextMs, endMs)];
+      if (fromMs >= untilMs || before === 'maintenance' || before === 'failed') return [[startMs, before]];
+      move(change, node, part.service, { fromMs, untilMs, before, after: 'failed' });
+      return [
+        [startMs, before],
+        [fromMs, 'failed'],
+        [untilMs, before],
+      ];
+    });
+    return { ...part, changes: changes.slice(-changesMax) };
+  });
+  change.state.countedNodes.set(node, { ...known, changedMs: Math.max(known.changedMs, endMs), parts });
+}
+
+function move(change: RecordChange, node: string, service: string, moved: Move): void {
+  const [kind, name] = service === '' ? (['node', node] as const) : (['service', service] as const);
+  const tracks = change.state.tracks[kind];
+  const time = timeOf(change);
+  putTrack(tracks, name, withMove(trackOf(tracks, name) ?? emptyTrack(moved.fromMs), moved, time), time);
+}
+
+function isSame({ parts }: CountedNode, found: readonly PartHealth[]): boolean {
+  return (
+    parts.length === found.length &&
+    found.every(({ id, service, health }, at) => {
+      const part = parts[at]!;
+      return part.id === id && part.service === service && healthOf(part) === health;
+    })
+  );
+}
+
+function healthOf({ changes }: Part): Health {
+  return changes.at(-1)![1];
+}
+
+/** The time of this command. */
+function timeOf({ state, timeMs }: RecordChange): RecordTime {
+  state.recordTime = advance(state.recordTime, timeMs, state.elapsedMs);
+  return state.recordTime;
+}
+
+/** Converts Unix milliseconds of this leader's clock. The result is within the time that this cluster has recorded. */
+function recordedOf(change: RecordChange, wallMs: number): number {
+  const { nowMs, ownSinceMs } = timeOf(change);
+  return Math.max(ownSinceMs, nowMs - Math.max(0, Math.round(change.timeMs - wallMs)));
+}

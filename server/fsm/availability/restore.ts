@@ -1,0 +1,87 @@
+/**
+ * Merges the availability of a snapshot that an operator restores. What this cluster has recorded itself stays, so an older snapshot
+ * of it changes nothing. That of another cluster adds the time before this one began, and the time in between is unknown.
+ */
+import type { RestoreContext } from '../table.ts';
+import { pastOf, pastPeriods, withPeriods } from './past.ts';
+import { joined, type Period } from './periods.ts';
+import { type RecordChange, recordMinimum, recordNode } from './record.ts';
+import { type AvailabilityState, putTrack, subjectKinds, trackOf } from './state.ts';
+import { wallPeriods } from './subject.ts';
+import { advance, type RecordTime, wallOf } from './time.ts';
+import { emptyTrack, statusNow, type Track } from './track.ts';
+
+export function restoreAvailability(
+  change: RecordChange,
+  saved: AvailabilityState,
+  { isSameLog }: RestoreContext,
+): void {
+  const { state, catalog, timeMs } = change;
+  // A restore can raise the time of the cluster, which is no jump of the wall clock.
+  const before = state.recordTime;
+  const passed = advance(before, timeMs, before === null ? 0 : before.elapsedMs + timeMs - before.wallMs);
+  const time = { ...passed, elapsedMs: state.elapsedMs };
+  state.recordTime = time;
+  const nodes = new Set([...state.countedNodes.keys(), ...catalog.names(), ...state.absentNodes.keys()]);
+  for (const node of nodes) recordNode(change, node, timeMs);
+  for (const name of state.tracks.service.present.keys()) recordMinimum(change, name);
+  if (!isSameLog && saved.recordTime !== null) addEarlier(state, time, saved, saved.recordTime);
+}
+
+function addEarlier(
+  state: AvailabilityState,
+  present: RecordTime,
+  saved: AvailabilityState,
+  savedTime: RecordTime,
+): void {
+  const shiftMs = present.ownSinceMs - wallOf(present, present.ownSinceMs);
+  const recordedOf = (savedMs: number) => wallOf(savedTime, savedMs) + shiftMs;
+  const sinceMs = recordedOf(savedTime.sinceMs);
+  const endMs = Math.min(recordedOf(savedTime.nowMs), present.ownSinceMs);
+  if (sinceMs >= endMs) return;
+  const time = { ...present, sinceMs: Math.min(present.sinceMs, sinceMs) };
+  state.recordTime = time;
+  for (const kind of subjectKinds) {
+    const [tracks, from] = [state.tracks[kind], saved.tracks[kind]];
+    if (from.forgottenMs !== 0)
+      tracks.forgottenMs = Math.max(tracks.forgottenMs, recordedOf(from.forgottenMs));
+    for (const [name, row] of [...from.removed, ...from.present]) {
+      const removedMs = statusNow(row) === 'absent' ? recordedOf(row.recent.at(-1)![0]) : time.nowMs;
+      const own = trackOf(tracks, name) ?? emptyTrack(removedMs);
+      const missed = row.missed && ([recordedOf(row.missed[0]), recordedOf(row.missed[1])] as const);
+      const untilMs = Math.min(endMs, own.recent[0]![0]);
+      // The usual case must not unpack a year of every node in one command.
+      const isPastTaken =
+        savedTime.aheadMs === 0 && shiftMs === 0 && own.past === null && row.recent[0]![0] < untilMs;
+      const earlier = wallPeriods(isPastTaken ? { ...row, past: null } : row, savedTime).map((period) => ({
+        ...period,
+        fromMs: period.fromMs + shiftMs,
+        untilMs: period.untilMs + shiftMs,
+      }));
+      const periods = withEarlier(own, earlier, untilMs);
+      const past = isPastTaken ? withPeriods(row.past, periods, time) : pastOf(periods, time);
+      putTrack(tracks, name, { past, recent: own.recent, missed: own.missed ?? missed }, time);
+    }
+  }
+}
+
+/** The past of `own`, with the time before `endMs` from `earlier`. */
+function withEarlier(own: Track, earlier: readonly Period[], endMs: number): Period[] {
+  const [recentMs] = own.recent[0]!;
+  const taken = earlier
+    .filter(({ fromMs }) => fromMs < endMs)
+    .map((period) => clipped(period, period.fromMs, Math.min(period.untilMs, endMs)));
+  const kept = pastPeriods(own.past, recentMs)
+    .filter(({ untilMs }) => untilMs > endMs)
+    .map((period) => clipped(period, Math.max(period.fromMs, endMs), period.untilMs));
+  if (taken.length === 0) return pastPeriods(own.past, recentMs);
+  const status = taken.at(-1)!.status === 'absent' ? 'absent' : 'unknown';
+  const between = { fromMs: endMs, untilMs: kept[0]?.fromMs ?? recentMs, status } as const;
+  return joined([...taken, between, ...kept]);
+}
+
+/** Of a part of a `flapping` period, nothing is known. */
+function clipped(period: Period, fromMs: number, untilMs: number): Period {
+  if (fromMs === period.fromMs && untilMs === period.untilMs) return period;
+  return { fromMs, untilMs, status: period.status === 'flapping' ? 'unknown' : period.status };
+}

@@ -1,0 +1,65 @@
+/** The recorded availability of services and nodes. Its rules are in `server/fsm/availability/`. No query waits for it, so its index stays. */
+import { z } from 'zod';
+import { subjectKind } from '../../../proto/schema/rpc/availability.ts';
+import type { Change } from '../change.ts';
+import { defineTable } from '../table.ts';
+import type { ClusterState } from '../tables/cluster.ts';
+import { loadedPast } from './past.ts';
+import { type RecordChange, recordChanges, recordLeaderless } from './record.ts';
+import { restoreAvailability } from './restore.ts';
+import { countedNode, emptyAvailability, subjectKinds } from './state.ts';
+import { recordTime } from './time.ts';
+import { statusNow, track } from './track.ts';
+
+type TableChange = Change<RecordChange['state'] & Pick<ClusterState, 'leaderless'>>;
+
+export const availabilityTable = defineTable({
+  name: 'availability',
+  empty: emptyAvailability,
+  records: {
+    recordTime: {
+      schema: recordTime,
+      save: (state) => (state.recordTime === null ? [] : [state.recordTime]),
+      load(state, time) {
+        state.recordTime = time;
+      },
+    },
+    track: {
+      schema: z.tuple([subjectKind, z.string(), track]),
+      *save({ tracks }) {
+        for (const kind of subjectKinds) {
+          for (const rows of [tracks[kind].present, tracks[kind].removed])
+            for (const [name, row] of rows) yield [kind, name, row] satisfies [unknown, unknown, unknown];
+        }
+      },
+      load({ tracks }, [kind, name, row]) {
+        const past = loadedPast(row.past);
+        tracks[kind][statusNow(row) === 'absent' ? 'removed' : 'present'].set(name, { ...row, past });
+      },
+    },
+    forgottenTracks: {
+      schema: z.object({ service: z.int(), node: z.int() }),
+      save: ({ tracks: { service, node } }) =>
+        service.forgottenMs + node.forgottenMs === 0
+          ? []
+          : [{ service: service.forgottenMs, node: node.forgottenMs }],
+      load({ tracks }, row) {
+        for (const kind of subjectKinds) tracks[kind].forgottenMs = row[kind];
+      },
+    },
+    countedNode: {
+      schema: z.tuple([z.string(), countedNode]),
+      save: ({ countedNodes }) => countedNodes,
+      load: ({ countedNodes }, row) => countedNodes.set(...row),
+      isRestored: false,
+    },
+  },
+  restore: (change: TableChange, saved, context) => restoreAvailability(change, saved, context),
+  commands: {},
+  onEvent(change, { Kind }) {
+    const leaderless = Kind === 'leader.elected' ? change.state.leaderless.at(-1) : undefined;
+    if (leaderless?.[1] === change.timeMs) recordLeaderless(change, leaderless[0]);
+    return false;
+  },
+  onCatalogChange: (change, changes) => recordChanges(change, changes),
+});

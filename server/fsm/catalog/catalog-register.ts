@@ -1,0 +1,151 @@
+/**
+ * Consul's catalog/register: an external node without an agent, its services and checks. The whole request is validated before
+ * anything is written. On the node of an agent only services and checks are accepted, and the agent's next anti-entropy run
+ * removes those that it does not have.
+ */
+
+import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
+import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import type { WireBody } from '../../../proto/schema/command.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
+import type { Change } from '../change.ts';
+import type { ApplyResult, CommandError } from '../outcome.ts';
+import { reject } from '../outcome.ts';
+import type { CheckInput, EventMeta } from './checks.ts';
+import { putCheck } from './checks.ts';
+import { deleteNode, fleetNodeError, sameTexts } from './nodes.ts';
+import { putService } from './services.ts';
+import {
+  checkGrowth,
+  fits,
+  noSizeLimit,
+  type SizeLimit,
+  serviceGrowth,
+  setWarning,
+  statusOnly,
+  warnOfSize,
+} from './size-limit.ts';
+
+type Register = WireBody<'catalog.register'>;
+type ExternalNode = Register['node'] & Pick<NodeRow, 'appliedAs'>;
+
+const meta: EventMeta = { Cause: 'operator' };
+
+/** `limit` is missing in the registrations of the leader itself. */
+export function applyRegister(change: Change, body: Register & { readonly limit?: SizeLimit }): ApplyResult {
+  const refusal = registrationError(change, body);
+  if (refusal !== null) return refusal;
+  const { node, service, limit = noSizeLimit } = body;
+  let checks = body.checks.map((check): CheckInput => {
+    const owner =
+      check.serviceId === service?.id ? service : change.catalog.service(node.name, check.serviceId);
+    return withKeys(check, {
+      node: node.name,
+      serviceName: owner?.name ?? '',
+      serviceTags: owner?.tags ?? [],
+    });
+  });
+  const growthWith = (inputs: readonly CheckInput[]) =>
+    inputs
+      .map((input) => checkGrowth(change, input))
+      // A check that shrinks makes no room, because a request could name it many times.
+      .reduce(
+        (sum, { rows, bytes }) => ({ rows: sum.rows + rows, bytes: sum.bytes + Math.max(0, bytes) }),
+        service === null ? { rows: 0, bytes: 0 } : serviceGrowth(change, node.name, service),
+      );
+  const growth = growthWith(checks);
+  if (!fits(change, node.name, growth, limit)) {
+    // New statuses of existing checks are still accepted, with the start of their outputs.
+    const withOldResults = checks.map((check) => {
+      const { status, output } = change.catalog.check(node.name, check.id) ?? check;
+      return { ...check, status, output };
+    });
+    if (!fits(change, node.name, growthWith(withOldResults), limit))
+      return reject('NODE_FULL', warnOfSize(change, node.name, limit, growth.rows));
+    checks = checks.map((check) => {
+      const { status, output } = statusOnly(change, check) ?? check;
+      return { ...check, status, output };
+    });
+  }
+  registerNode(change, node);
+  if (service !== null) putService(change, node.name, service, meta);
+  for (const check of checks) putCheck(change, check, meta, 'newest');
+  if (growth.rows > 0) endSizeWarning(change, node.name);
+  return {};
+}
+
+/** A node without an agent has no comparison that could end its warning, so it ends when a row was added or removed. */
+export function endSizeWarning(change: Change, node: string): void {
+  if (change.catalog.node(node)?.external) setWarning(change, node, builtInChecks.sizeLimit, '');
+}
+
+function registrationError(change: Change, body: Register): { error: CommandError } | null {
+  const { catalog } = change;
+  const { name, id } = body.node;
+  const row = catalog.node(name);
+  if (row?.appliedAs !== undefined) return fleetNodeError(row);
+  if (row !== undefined && id !== '' && row.id !== '' && row.id !== id && row.state === 'alive') {
+    return reject(
+      'NAME_TAKEN',
+      `failed inserting node: Error while renaming Node ID: "${id}": Node name ${name} is reserved by node ${row.id} with name ${name} (${row.address})`,
+    );
+  }
+  const former = id === '' ? undefined : catalog.nodeById(id);
+  if (former !== undefined && former.name !== name && !former.external && former.state === 'alive') {
+    return reject(
+      'NAME_TAKEN',
+      `failed inserting node: node id ${id} is used by the running agent ${former.name} (${former.address})`,
+    );
+  }
+  for (const check of body.checks) {
+    if (check.serviceId === '' || check.serviceId === body.service?.id) continue;
+    if (catalog.service(name, check.serviceId) === undefined) {
+      return reject('BAD_REQUEST', `failed inserting check: Missing service registration on node "${name}"`);
+    }
+  }
+  return null;
+}
+
+/** Creates or updates the row of an external node. */
+export function registerNode(change: Change, node: ExternalNode): void {
+  const { catalog } = change;
+  const row = catalog.node(node.name);
+  const former = node.id === '' ? undefined : catalog.nodeById(node.id);
+  if (former !== undefined && former.name !== node.name) deleteNode(change, former, 'operator');
+  if (row === undefined) {
+    enterNode(change, node);
+    return;
+  }
+  if (!row.external || node.skipUpdate) return;
+  const next = {
+    id: node.id === '' ? row.id : node.id,
+    address: node.address,
+    datacenter: node.datacenter,
+    taggedAddresses: node.taggedAddresses,
+    meta: node.meta,
+  };
+  const isSame =
+    next.id === row.id &&
+    next.address === row.address &&
+    next.datacenter === row.datacenter &&
+    sameTexts(next.taggedAddresses, row.taggedAddresses) &&
+    sameTexts(next.meta, row.meta);
+  if (!isSame) catalog.putNode({ ...row, ...next, modifyIndex: change.index });
+}
+
+function enterNode(change: Change, node: ExternalNode): void {
+  const { skipUpdate: _, ...host } = node;
+  change.catalog.putNode(
+    withKeys(host, {
+      state: 'alive',
+      external: true,
+      life: 1,
+      incarnation: 0,
+      journalId: '',
+      revision: 0,
+      createIndex: change.index,
+      modifyIndex: change.index,
+    }),
+  );
+  change.emit({ Kind: 'node.joined', Node: node.name, To: 'alive', Cause: 'operator', Life: 1 });
+}

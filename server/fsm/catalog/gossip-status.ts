@@ -1,0 +1,107 @@
+/** Commands that the leader proposes from gossip. They have no effect if the node has rejoined since. */
+import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import type { WireBody } from '../../../proto/schema/command.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import type { Change } from '../change.ts';
+import type { EnrollmentState } from '../enrollment/state.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { expectBack } from '../problems/nodes.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
+import {
+  deleteNode,
+  failedOutput,
+  leftOutput,
+  rejoinNode,
+  updateSerfHealth,
+  upsertAgentNode,
+} from './nodes.ts';
+
+/** Gossip has an alive member that the catalog does not contain, or contains as failed or left. */
+export function applyNodeAlive(
+  change: Change<EnrollmentState>,
+  body: { identity: AgentIdentity; incarnation: number },
+): ApplyResult {
+  const { identity } = body;
+  const known = change.catalog.node(identity.node);
+  // Gossip does not have these fields, and the agent may have written them since this command was proposed.
+  const ofAgent = known?.id === identity.nodeId && !known.external ? known : identity;
+  const admitted = upsertAgentNode(change, {
+    ...identity,
+    taggedAddresses: ofAgent.taggedAddresses ?? {},
+    meta: ofAgent.meta ?? {},
+    settings: ofAgent.settings,
+  });
+  if ('error' in admitted) return admitted;
+  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted);
+  if (row.incarnation !== body.incarnation) change.catalog.noteIncarnation(row.name, body.incarnation);
+  return {};
+}
+
+export interface NodeFailed {
+  readonly node: string;
+  readonly life: number;
+  readonly evidence: HealthEvent['Evidence'];
+  /** When gossip detected it, if that was before there was a leader. Unix milliseconds of the leader's clock. */
+  readonly observedMs?: number;
+}
+
+export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed): ApplyResult {
+  const row = rowInLife(change, body);
+  if (row?.state !== 'alive') return unchanged;
+  change.catalog.putNode({ ...row, state: 'failed', modifyIndex: change.index });
+  updateSerfHealth(change, row.name, 'critical', failedOutput);
+  const { observedMs } = body;
+  const offset = change.emit({
+    Kind: 'node.failed',
+    ...(observedMs !== undefined && { ObservedAt: new Date(observedMs).toISOString() }),
+    Node: row.name,
+    From: row.state,
+    To: 'failed',
+    Output: failedOutput,
+    Cause: observedMs === undefined ? 'probe' : 'late',
+    Evidence: body.evidence,
+    Life: row.life,
+  });
+  recordExit(change, row, offset, observedMs ?? change.timeMs);
+  return {};
+}
+
+/** A server keeps its services and checks, because it remains a voter and will return. Other nodes lose theirs. */
+export function applyNodeLeft(
+  change: Change<NodeExitsState & ProblemsState>,
+  body: WireBody<'node.left'>,
+): ApplyResult {
+  const row = rowInLife(change, body);
+  if (row === undefined || row.state === 'left') return unchanged;
+  if (body.cause === 'leave') expectBack(change, row);
+  change.catalog.putNode({ ...row, state: 'left', modifyIndex: change.index });
+  if (change.state.servers.has(row.id)) updateSerfHealth(change, row.name, 'critical', leftOutput);
+  else change.catalog.clearNode(row.name, change.index);
+  const { observedMs } = body;
+  const offset = change.emit({
+    Kind: 'node.left',
+    ...(observedMs !== undefined && { ObservedAt: new Date(observedMs).toISOString() }),
+    Node: row.name,
+    From: row.state,
+    To: 'left',
+    Cause: observedMs === undefined ? body.cause : 'late',
+    Life: row.life,
+  });
+  recordExit(change, row, offset, observedMs ?? change.timeMs);
+  return {};
+}
+
+export function applyNodeReap(change: Change<ProblemsState>, body: WireBody<'node.reap'>): ApplyResult {
+  const row = rowInLife(change, body);
+  if (row === undefined || row.state === 'alive' || change.state.servers.has(row.id)) return unchanged;
+  if (row.state === 'failed') expectBack(change, row);
+  deleteNode(change, row, 'reap');
+  return {};
+}
+
+function rowInLife(change: Change, of: { node: string; life: number }): NodeRow | undefined {
+  const row = change.catalog.node(of.node);
+  return row === undefined || row.external || row.life !== of.life ? undefined : row;
+}

@@ -1,0 +1,159 @@
+/** Creates, updates and removes rows of nodes. */
+
+import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
+import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
+import type { EventCause } from '../../../proto/schema/event.ts';
+import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
+import type { Change } from '../change.ts';
+import type { EnrollmentState } from '../enrollment/state.ts';
+import type { CommandError } from '../outcome.ts';
+import { reject } from '../outcome.ts';
+import { isSameData } from '../plain-data.ts';
+import { writeCheck } from './checks.ts';
+import { putConsulService } from './servers.ts';
+
+export const aliveOutput = 'Agent alive and reachable';
+export const failedOutput = 'Agent not live or unreachable';
+export const leftOutput = 'Agent left the cluster';
+
+/**
+ * Creates or updates the row of an agent. Its state remains as gossip reported it, unless the row is new or the data directory
+ * is another one. Rejects a name that a running agent with another node id has, and that of a revoked node.
+ */
+export function upsertAgentNode(
+  change: Change<EnrollmentState>,
+  identity: AgentIdentity,
+): NodeRow | { error: CommandError } {
+  const { catalog } = change;
+  if (change.state.revokedNames.has(identity.node))
+    return reject('PERMISSION_DENIED', `Permission denied: ${identity.node} was removed from the cluster`);
+  const row = catalog.node(identity.node);
+  if (row?.appliedAs !== undefined) {
+    return reject(
+      'NAME_TAKEN',
+      `node name ${row.name} is used by one of the ${row.appliedAs}; remove that, or choose another node_name`,
+    );
+  }
+  const isForeign = row !== undefined && (row.external || row.id !== identity.nodeId);
+  if (row !== undefined && isForeign && isLivingAgent(row)) {
+    return reject(
+      'NAME_TAKEN',
+      `node name ${identity.node} is used by a running agent with id ${row.id} (${row.address}); choose another node_name`,
+    );
+  }
+  const former = catalog.nodeById(identity.nodeId);
+  if (former !== undefined && former.name !== identity.node && isLivingAgent(former)) {
+    return reject(
+      'NAME_TAKEN',
+      `node id ${identity.nodeId} is used by the running agent ${former.name} (${former.address}); a copied data directory needs a new node id`,
+    );
+  }
+  const journal = former ?? { journalId: '', revision: 0 };
+  if (former !== undefined && former.name !== identity.node) deleteNode(change, former, 'join');
+  if (row !== undefined && !isForeign) return refreshNode(change, row, identity);
+  if (row !== undefined) catalog.clearNode(row.name, change.index);
+  return comeAlive(change, row, {
+    name: identity.node,
+    ...hostOf(identity),
+    id: identity.nodeId,
+    state: 'alive',
+    external: false,
+    life: (row?.life ?? 0) + 1,
+    incarnation: 0,
+    journalId: journal.journalId,
+    revision: journal.revision,
+    createIndex: row?.createIndex ?? change.index,
+    modifyIndex: change.index,
+  });
+}
+
+/** For a write of the catalog API to a target or a cron job. */
+export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandError } {
+  return reject(
+    'BAD_REQUEST',
+    `${name} is one of the ${appliedAs}: change or remove it with \`rollcall apply\``,
+  );
+}
+
+/** A failed or left node has rejoined: increments its `life`. */
+export function rejoinNode(change: Change, row: NodeRow): NodeRow {
+  return comeAlive(change, row, {
+    ...row,
+    state: 'alive',
+    life: row.life + 1,
+    modifyIndex: change.index,
+  });
+}
+
+/** Removes a node with its services and checks. Emits one event. */
+export function deleteNode(change: Change, row: NodeRow, cause: EventCause): void {
+  change.catalog.removeNode(row.name, change.index);
+  change.emit({ Kind: 'node.reaped', Node: row.name, From: row.state, Cause: cause, Life: row.life });
+}
+
+/** Writes Consul's serfHealth check, which shows the state in gossip. Emits no event, because the node has its own. */
+export function updateSerfHealth(change: Change, node: string, status: string, output: string): void {
+  writeCheck(change, {
+    node,
+    id: serfHealth,
+    name: builtInChecks.serfHealth.name,
+    notes: '',
+    status,
+    output,
+    serviceId: '',
+    serviceName: '',
+    serviceTags: [],
+    type: '',
+    definition: {},
+  });
+}
+
+function isLivingAgent(row: NodeRow): boolean {
+  return row.state === 'alive' && !row.external;
+}
+
+function comeAlive(change: Change, before: NodeRow | undefined, row: NodeRow): NodeRow {
+  change.catalog.putNode(row);
+  change.emit({
+    Kind: before?.state === 'failed' ? 'node.recovered' : 'node.joined',
+    Node: row.name,
+    From: before?.state ?? '',
+    To: 'alive',
+    Cause: 'join',
+    Life: row.life,
+  });
+  updateSerfHealth(change, row.name, 'passing', aliveOutput);
+  putConsulService(change, row.id);
+  return row;
+}
+
+function refreshNode(change: Change, row: NodeRow, identity: AgentIdentity): NodeRow {
+  const host = hostOf(identity);
+  const isSame =
+    row.address === host.address &&
+    row.datacenter === host.datacenter &&
+    sameTexts(row.taggedAddresses, host.taggedAddresses) &&
+    isSameData(row.settings, host.settings) &&
+    sameTexts(row.meta, host.meta);
+  if (isSame) return row;
+  const { settings: _, ...kept } = row;
+  const next = withKeys(kept, { modifyIndex: change.index, ...host });
+  change.catalog.putNode(next);
+  return next;
+}
+
+function hostOf(identity: AgentIdentity) {
+  const { address, datacenter, taggedAddresses, meta, settings } = identity;
+  return { address, datacenter, taggedAddresses, meta, ...(settings && { settings }) };
+}
+
+export function sameTexts(
+  a: Readonly<Record<string, string>> | null,
+  b: Readonly<Record<string, string>> | null,
+): boolean {
+  if (a === null || b === null) return a === b;
+  const keys = Object.keys(a);
+  return keys.length === Object.keys(b).length && keys.every((key) => a[key] === b[key]);
+}

@@ -1,0 +1,110 @@
+/** Nodes, services and checks, and the servers of the Raft configuration. The commands are in `../commands/`. */
+
+import { z } from 'zod';
+import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
+import { checkRow, type NodeRow, nodeRow, serviceRow } from '../../../proto/schema/catalog.ts';
+import { Catalog } from '../../catalog/catalog.ts';
+import type { Change } from '../change.ts';
+import type { CatalogState } from '../core-state.ts';
+import { isFleetNodeIn } from '../fleet/state.ts';
+import { count, defineTable, sortedEntries } from '../table.ts';
+import { applyNodeAbsence } from './absences.ts';
+import { applyDeregister } from './catalog-deregister.ts';
+import { applyRegister } from './catalog-register.ts';
+import { applySync } from './full-sync.ts';
+import { applyNodeAlive, applyNodeFailed, applyNodeLeft, applyNodeReap } from './gossip-status.ts';
+import { applyJournal } from './journal.ts';
+import { putConsulService } from './servers.ts';
+import { applyRateWarning } from './size-limit.ts';
+
+export const catalogTable = defineTable({
+  name: 'catalog',
+  empty: (): CatalogState => ({ catalog: new Catalog(), servers: new Map() }),
+  records: {
+    node: {
+      schema: nodeRow,
+      save: ({ catalog }) => catalog.nodes(),
+      load: ({ catalog }, row) => catalog.putNode(row),
+    },
+    service: {
+      schema: serviceRow,
+      *save({ catalog }) {
+        for (const name of catalog.names()) yield* catalog.servicesOf(name);
+      },
+      load: ({ catalog }, row) => catalog.putService(row),
+    },
+    check: {
+      schema: checkRow,
+      *save({ catalog }) {
+        for (const name of catalog.names()) yield* catalog.checksOf(name);
+      },
+      load: ({ catalog }, row) => catalog.putCheck(row),
+    },
+    // After the rows, because loading them changes the indexes.
+    indexFloor: {
+      schema: count,
+      save: ({ catalog }) => [catalog.indexes.floor],
+      load: ({ catalog }, floor) => catalog.indexes.changeAll(floor),
+      isRestored: false,
+    },
+    index: {
+      schema: z.tuple([z.string(), count, z.boolean()]),
+      save: ({ catalog }) => catalog.indexes.save(),
+      load: ({ catalog }, row) => catalog.indexes.change(...row),
+      isRestored: false,
+    },
+    server: {
+      schema: z.tuple([z.string(), z.object({ address: z.string(), voter: z.boolean() })]),
+      save: ({ servers }) => sortedEntries(servers),
+      load: ({ servers }, row) => servers.set(...row),
+      isRestored: false,
+    },
+  },
+  restore(change, saved) {
+    change.state.catalog = mergeCatalogs(change, saved.catalog);
+    for (const id of change.state.servers.keys()) putConsulService(change, id);
+  },
+  commands: {
+    'node.alive': { level: 1, version: 1, apply: applyNodeAlive },
+    'node.failed': { level: 1, version: 1, apply: applyNodeFailed },
+    'node.left': { level: 1, version: 1, apply: applyNodeLeft },
+    'node.reap': { level: 1, version: 1, apply: applyNodeReap },
+    'node.absence': { level: 1, version: 1, apply: applyNodeAbsence },
+    'node.rateWarning': { level: 1, version: 1, apply: applyRateWarning },
+    journal: { level: 1, version: 1, apply: applyJournal },
+    sync: { level: 1, version: 1, apply: applySync },
+    'catalog.register': { level: 1, version: 1, apply: applyRegister },
+    'catalog.deregister': { level: 1, version: 1, apply: applyDeregister },
+  },
+});
+
+/**
+ * Agents that the cluster knows keep their rows: gossip and their journals are newer than any snapshot, and an older journal
+ * revision would write events twice. External nodes and agents that the cluster does not know are taken from the snapshot. A target
+ * or cron job that both have keeps its status; the table `applied` gives it the saved definition.
+ */
+function mergeCatalogs(change: Change, saved: Catalog): Catalog {
+  const { catalog: present } = change;
+  const catalog = new Catalog();
+  const staying = present.nodes().filter((row) => !row.external || isFleetNodeIn(saved, row));
+  const kept = new Set(staying.map(({ name }) => name));
+  for (const row of staying) copyNode(change, catalog, present, row);
+  for (const row of saved.nodes()) {
+    if (kept.has(row.name) || (row.id !== '' && catalog.nodeById(row.id) !== undefined)) continue;
+    const life = Math.max(row.life, present.node(row.name)?.life ?? 0);
+    copyNode(change, catalog, saved, { ...row, life, journalId: '', revision: 0 });
+  }
+  return catalog;
+}
+
+/** Marks every row as changed, so that all blocking queries return. */
+function copyNode({ index, state }: Change, to: Catalog, from: Catalog, node: NodeRow): void {
+  const marks = { createIndex: index, modifyIndex: index };
+  to.putNode({ ...node, ...marks });
+  for (const service of from.servicesOf(node.name)) {
+    // The Raft configuration of this cluster decides which nodes are servers.
+    if (isReservedServiceId(service.id) && !state.servers.has(node.id)) continue;
+    to.putService({ ...service, ...marks });
+  }
+  for (const check of from.checksOf(node.name)) to.putCheck({ ...check, ...marks });
+}

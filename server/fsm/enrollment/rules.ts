@@ -1,0 +1,117 @@
+/** Decides whether a host may enroll. The leader asks before it writes, and the state machine again when it applies the command. */
+
+import type { Refusal, RejoinRefusal } from '../../../proto/enrollment/exchange.ts';
+import { joinTokenId } from '../../../proto/enrollment/join-token.ts';
+import type { EnrollingHost, JoinTokenRow, ListedJoinToken } from '../../../proto/schema/rpc/enrollment.ts';
+import type { AclState } from '../acl/state.ts';
+import type { CoreState } from '../core-state.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import { sharedLimits } from '../shared-limits.ts';
+import type { EnrollmentState } from './state.ts';
+
+type State = Readonly<CoreState & EnrollmentState & ProblemsState & { acl: AclState }>;
+
+export interface Applicant {
+  readonly host: EnrollingHost;
+  readonly joinSecretHash: string;
+}
+
+const newToken = 'run `rollcall join-token create` on a server for a new one';
+
+export function joinTokenState(token: JoinTokenRow, nowMs: number): ListedJoinToken['state'] {
+  if (token.isRevoked) return 'revoked';
+  if (token.expiresMs <= nowMs) return 'expired';
+  return token.usesMax !== null && token.uses >= token.usesMax ? 'used' : 'valid';
+}
+
+/** Whether this host has enrolled with this token before. Its answer may have been lost, so that is no further use. */
+export function isRepetition(state: State, { host, joinSecretHash }: Applicant): boolean {
+  const row = state.enrolledNodes.get(host.node);
+  return row?.publicKey === host.publicKey && row.joinTokenId === joinTokenId(joinSecretHash);
+}
+
+/** Null if the host may enroll. Without a usable token it takes constant time, and reveals nothing about other nodes. */
+export function refusalOf(state: State, applicant: Applicant, nowMs: number): Refusal | null {
+  const { host } = applicant;
+  const row = state.enrolledNodes.get(host.node);
+  const isSameHost = row?.publicKey === host.publicKey;
+  const unusable = tokenProblem(state, applicant, nowMs);
+  if (unusable !== null)
+    return { outcome: 'refused', message: unusable, isEnrolled: isSameHost && row.role === host.role };
+  const owner = isSameHost ? undefined : nodeWithKey(state, host.publicKey);
+  if (owner !== undefined) return { outcome: 'keyInUse', node: owner };
+  const message =
+    (isSameHost ? roleProblem(row, host) : nameProblem(state, host)) ?? secretProblem(state, host);
+  if (message !== null) return { outcome: 'refused', message, isEnrolled: false };
+  // Last, because the host then deletes its secrets.
+  return state.revokedKeys.has(host.publicKey) ? { outcome: 'keyRevoked' } : null;
+}
+
+/** Null if the node is enrolled with this key, so that its host may have the gossip keys. */
+export function rejoinRefusalOf(
+  { revokedKeys, enrolledNodes }: Readonly<EnrollmentState>,
+  { node, publicKey }: Pick<EnrollingHost, 'node' | 'publicKey'>,
+): RejoinRefusal | null {
+  if (revokedKeys.has(publicKey)) return 'removed';
+  return enrolledNodes.get(node)?.publicKey === publicKey ? null : 'notEnrolled';
+}
+
+function nodeWithKey({ enrolledNodes }: State, publicKey: string): string | undefined {
+  for (const row of enrolledNodes.values()) if (row.publicKey === publicKey) return row.node;
+  return undefined;
+}
+
+function tokenProblem(state: State, applicant: Applicant, nowMs: number): string | null {
+  const token = state.joinTokens.get(joinTokenId(applicant.joinSecretHash));
+  if (token?.secretHash !== applicant.joinSecretHash)
+    return `the servers do not know this join token: ${newToken}`;
+  if (token.role !== applicant.host.role) return `this join token is for the role ${token.role}`;
+  switch (joinTokenState(token, nowMs)) {
+    case 'valid':
+      return null;
+    case 'revoked':
+      return `the join token was revoked: ${newToken}`;
+    case 'expired':
+      return `the join token expired at ${new Date(token.expiresMs).toISOString().slice(0, 19)}Z: ${newToken}`;
+    case 'used':
+      if (isRepetition(state, applicant)) return null;
+      return `the join token is used up (it was for ${token.usesMax === 1 ? 'one host' : `${token.usesMax} hosts`}): ${newToken}`;
+  }
+}
+
+function roleProblem({ node, role }: EnrollingHost, host: EnrollingHost): string | null {
+  if (role === host.role) return null;
+  return `this host is enrolled as a ${role}, and the token is for a ${host.role}: to change that, stop its agent and run \`rollcall force-leave ${node}\` on a server first`;
+}
+
+/** DNS ignores case, so names that differ only in it are the same. */
+function nameProblem(state: State, { node }: EnrollingHost): string | null {
+  const isSame = (name: string) => name.toLowerCase() === node.toLowerCase();
+  const taken = (name: string) =>
+    `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave ${name}\` on a server first`;
+  let hasRoom = state.enrolledNodes.size < sharedLimits.enrolled_nodes.max;
+  for (const row of state.enrolledNodes.values()) {
+    if (isSame(row.node) && !row.isReplaceable) return taken(row.node);
+    hasRoom ||= row.isReplaceable;
+  }
+  for (const name of state.absentNodes.keys()) if (isSame(name)) return taken(name);
+  for (const row of state.catalog.nodes()) {
+    if (!isSame(row.name)) continue;
+    const owner = row.appliedAs === undefined ? 'a node without an agent' : `one of the ${row.appliedAs}`;
+    if (row.external) return `${row.name} is the name of ${owner}: choose another one with --node`;
+    if (row.state !== 'left') return taken(row.name);
+  }
+  return hasRoom
+    ? null
+    : `the cluster has ${sharedLimits.enrolled_nodes.max} enrolled nodes, which is the limit`;
+}
+
+/** A host must not replace the token of somebody else. */
+function secretProblem({ acl }: State, { node, secretHashes }: EnrollingHost): string | null {
+  const isForeign = (hash: string) => {
+    const token = acl.tokens.get(acl.accessors.get(hash) ?? '');
+    return token !== undefined && token.enrolled?.node !== node;
+  };
+  if (!Object.values(secretHashes).some(isForeign)) return null;
+  return 'a token of this host belongs to another node: delete the copied *.token files in the configuration directory';
+}

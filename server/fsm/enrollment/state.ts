@@ -1,0 +1,112 @@
+/** Enrolled nodes and their tokens in the replicated state. Rows are never changed in place. */
+import type { AclPolicy } from '../../../proto/schema/acl.ts';
+import type { EnrolledNode, JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
+import { type AclState, managementPolicyId, putToken, removeToken } from '../acl/state.ts';
+import type { Change } from '../change.ts';
+
+export interface EnrollmentState {
+  /** '' until the first server has written what `rollcall init` prepared. */
+  caFingerprint: string;
+  /** By id, oldest first. */
+  joinTokens: Map<string, JoinTokenRow>;
+  /** By node name. */
+  enrolledNodes: Map<string, EnrolledNode>;
+  /**
+   * Names of removed nodes by public key, oldest first. Servers refuse these keys, instead of accepting only enrolled ones: a server
+   * that is behind must accept a leader that it does not know yet.
+   */
+  revokedKeys: Map<string, string>;
+  /**
+   * Names of removed nodes, oldest first. Their hosts still have the gossip key, so gossip brings none of them back into the
+   * catalog. A name stays here until an agent with a token for it calls.
+   */
+  revokedNames: Set<string>;
+}
+
+export type EnrollmentChange = Change<EnrollmentState & { acl: AclState }>;
+
+/** With more, the oldest is forgotten. Its tokens stay deleted. */
+const revokedKeysMax = 50_000;
+
+/** Operators may change it, for example to hide services from DNS. */
+const readPolicy: Omit<AclPolicy, 'createIndex' | 'modifyIndex'> = {
+  id: '00000000-0000-0000-0000-0000000000e1',
+  name: 'enrolled-hosts',
+  description: 'What enrolled hosts and their DNS may read',
+  rules: 'node_prefix "" {\n  policy = "read"\n}\nservice_prefix "" {\n  policy = "read"\n}\n',
+  parsedRules: [
+    { resource: 'node', name: '', isPrefix: true, access: 'read' },
+    { resource: 'service', name: '', isPrefix: true, access: 'read' },
+  ],
+  datacenters: [],
+};
+
+export function ensureReadPolicy({ state: { acl }, index }: EnrollmentChange): void {
+  if (acl.policies.has(readPolicy.id)) return;
+  acl.policies.set(readPolicy.id, { ...readPolicy, createIndex: index, modifyIndex: index });
+}
+
+/** Stores the node and creates its tokens. An earlier row of this name loses its tokens, and its key if that is another one. */
+export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, datacenter: string): void {
+  const { state, index, timeMs } = change;
+  const { node, role, secretHashes, accessorIds } = row;
+  const before = state.enrolledNodes.get(node);
+  if (before?.publicKey === row.publicKey) removeTokens(change, before);
+  else revokeNode(change, node);
+  state.enrolledNodes.set(node, row);
+  ensureReadPolicy(change);
+  const reads = { policyIds: [readPolicy.id], nodeIdentities: [] };
+  const writesNode = { ...reads, nodeIdentities: [{ name: node, datacenter }] };
+  const tokens = {
+    agent: { ...writesNode, description: `Agent of ${node}` },
+    dns: { ...reads, description: `DNS of ${node}` },
+    admin:
+      role === 'server'
+        ? { ...reads, policyIds: [managementPolicyId], description: `Operator token of ${node}` }
+        : { ...writesNode, description: `Administrator of ${node}; also has agent:write there` },
+  };
+  for (const purpose of ['agent', 'dns', 'admin'] as const) {
+    putToken(state.acl, {
+      ...tokens[purpose],
+      accessorId: accessorIds[purpose],
+      secretHash: secretHashes[purpose],
+      enrolled: { node, purpose },
+      serviceIdentities: [],
+      local: false,
+      createdMs: timeMs,
+      expiresMs: null,
+      createIndex: index,
+      modifyIndex: index,
+    });
+  }
+  markAclChanged(change);
+}
+
+/** Revokes the key of a node and deletes its tokens. Returns false if the node is not enrolled. */
+export function revokeNode(change: EnrollmentChange, node: string): boolean {
+  const { enrolledNodes, revokedKeys, revokedNames } = change.state;
+  const row = enrolledNodes.get(node);
+  if (row === undefined) return false;
+  enrolledNodes.delete(node);
+  removeTokens(change, row);
+  revokedKeys.set(row.publicKey, node);
+  revokedNames.add(node);
+  for (const revoked of [revokedKeys, revokedNames])
+    if (revoked.size > revokedKeysMax) revoked.delete(revoked.keys().next().value!);
+  change.markChanged('enrollment');
+  return true;
+}
+
+function removeTokens(change: EnrollmentChange, { node, accessorIds }: EnrolledNode): void {
+  const { acl } = change.state;
+  for (const id of Object.values(accessorIds)) {
+    const token = acl.tokens.get(id);
+    if (token?.enrolled?.node === node) removeToken(acl, token);
+  }
+  markAclChanged(change);
+}
+
+function markAclChanged(change: EnrollmentChange): void {
+  change.state.acl.index = change.index;
+  change.markChanged('acl');
+}

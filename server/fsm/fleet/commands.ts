@@ -1,0 +1,250 @@
+/** The commands of the table `applied`. Targets and cron jobs are nodes of the catalog, and only these commands change them. */
+import { builtInChecks, builtInRow, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
+import type { OwnCheck } from '../../../proto/schema/catalog.ts';
+import type { FleetKind } from '../../../proto/schema/definitions/fleet.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
+import { registerNode } from '../catalog/catalog-register.ts';
+import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
+import { deleteNode } from '../catalog/nodes.ts';
+import type { Change } from '../change.ts';
+import type { CoreState } from '../core-state.ts';
+import type { EnrollmentState } from '../enrollment/state.ts';
+import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { cronCheckId, type FleetState, setAgents, setCronRun, workTopics } from './state.ts';
+
+type FleetChange = Change<FleetState>;
+
+export interface Named {
+  readonly kind: FleetKind;
+  readonly name: string;
+}
+
+/** A definition with what the leader has parsed from it. The state machine parses nothing: the result could differ between servers. */
+export interface PutDefinition extends Named {
+  readonly source: string;
+  /** Of a target or cron job. */
+  readonly node?: {
+    readonly address: string;
+    readonly meta: Readonly<Record<string, string>>;
+    readonly checks: ReadonlyArray<Pick<OwnCheck, 'id' | 'name' | 'notes' | 'type' | 'definition'>>;
+  };
+  /** Of a cron job that is new, or has another schedule. An existing job keeps its secret. */
+  readonly schedule?: { readonly secret: string };
+}
+
+export interface Definitions {
+  /** The `fleetRevision` from which the changes were computed. */
+  readonly after: number;
+  readonly datacenter: string;
+  readonly put: readonly PutDefinition[];
+  readonly remove: readonly Named[];
+  readonly event: Pick<HealthEvent, 'Output' | 'Evidence'>;
+}
+
+const byOperator: EventMeta = { Cause: 'operator' };
+
+/** Returns the offset of its event. */
+export function applyDefinitions(
+  change: Change<FleetState & EnrollmentState>,
+  body: Definitions,
+): ApplyResult<{ event: number }> {
+  const { state, catalog, index } = change;
+  if (state.fleetRevision !== body.after) {
+    const text =
+      'another apply changed the definitions at the same time, so this one changed nothing: run it again';
+    return reject('INDEX_CHANGED', text);
+  }
+  const taken = takenName(state, body);
+  if (taken !== null) return reject('BAD_REQUEST', taken);
+  const event = change.emit({ Kind: 'definitions.applied', Cause: 'operator', ...body.event });
+  for (const { kind, name } of body.remove) {
+    wakeAgents(change, { kind, name });
+    state.fleet[kind].delete(name);
+    if (kind === 'fleet_checks') continue;
+    setAgents(state, name, []);
+    setCronRun(state, name, null);
+    deleteNode(change, catalog.node(name)!, 'operator');
+  }
+  for (const definition of body.put) {
+    const { kind, name, source, schedule } = definition;
+    wakeAgents(change, definition);
+    state.fleet[kind].set(name, { kind, name, source, revision: index });
+    putNode(change, definition, body.datacenter);
+    if (schedule === undefined) continue;
+    const run = state.cronRuns.get(name) ?? {
+      name,
+      secret: schedule.secret,
+      startedMs: null,
+      reportedMs: null,
+    };
+    setCronRun(state, name, { ...run, dueMs: null });
+  }
+  state.fleetRevision = index;
+  return { event };
+}
+
+/** The error for the first target or cron job whose name another node has; null if there is none. */
+export function takenName(
+  { catalog, enrolledNodes }: Readonly<CoreState & EnrollmentState>,
+  { put, remove }: Pick<Definitions, 'put' | 'remove'>,
+): string | null {
+  const freed = new Set(remove.flatMap(({ kind, name }) => (kind === 'fleet_checks' ? [] : [name])));
+  // A host that has not started yet is not in the catalog.
+  const enrolled = new Map([...enrolledNodes.keys()].map((node) => [node.toLowerCase(), node]));
+  for (const { kind, name } of put) {
+    if (kind === 'fleet_checks') continue;
+    const row = catalog.nodeIgnoringCase(name);
+    const host = enrolled.get(name.toLowerCase());
+    if (row === undefined && host !== undefined)
+      return `${kind}: the name "${name}" is taken by an enrolled host, ${host}: choose another name`;
+    if (row === undefined || freed.has(row.name) || (row.name === name && row.appliedAs === kind)) continue;
+    const owner = row.appliedAs === undefined ? 'a node' : `one of the ${row.appliedAs}`;
+    return `${kind}: the name "${name}" is taken by ${owner}, ${row.name}: choose another name`;
+  }
+  return null;
+}
+
+/** Writes the node of a target or cron job. Checks that it already has keep their status. */
+export function putNode(
+  change: FleetChange,
+  { kind, name, node }: Omit<PutDefinition, 'source'>,
+  datacenter: string,
+): void {
+  if (node === undefined || kind === 'fleet_checks') return;
+  const { catalog } = change;
+  const { address, meta, checks } = node;
+  const host = { name, id: '', address, datacenter, taggedAddresses: null, meta, appliedAs: kind };
+  registerNode(change, withKeys(host, { skipUpdate: false }));
+  for (const { id } of catalog.checksOf(name)) {
+    if (!isReservedCheckId(id) && !checks.some((check) => check.id === id))
+      removeCheck(change, name, id, byOperator);
+  }
+  for (const check of checks) {
+    const { status = 'pending', output = '' } = catalog.check(name, check.id) ?? {};
+    const row = checkInput(change, name, withKeys(check, { status, output, serviceId: '' }));
+    putCheck(change, row, byOperator, 'newest');
+  }
+}
+
+function wakeAgents({ state, catalog, index }: FleetChange, { kind, name }: Named): void {
+  if (kind === 'fleet_checks') catalog.indexes.change(workTopics('')[0], index);
+  if (kind !== 'targets') return;
+  for (const node of state.targetAgents.get(name) ?? []) catalog.indexes.change(workTopics(node)[1], index);
+}
+
+export function applyTargetAgents(
+  change: FleetChange,
+  { moves }: { moves: ReadonlyArray<readonly [target: string, agents: readonly string[]]> },
+): ApplyResult {
+  const { state, catalog, index } = change;
+  for (const [target, agents] of moves) {
+    if (!state.fleet.targets.has(target)) continue;
+    const before = state.targetAgents.get(target) ?? [];
+    setAgents(state, target, agents);
+    for (const node of [...before, ...agents]) {
+      if (before.includes(node) && agents.includes(node)) continue;
+      catalog.indexes.change(workTopics(node)[1], index, state.agentTargets.has(node));
+    }
+  }
+  return {};
+}
+
+export interface TargetUpdate {
+  readonly target: string;
+  /** Of the definition that the agents ran. */
+  readonly revision: number;
+  /** One of its own checks, or a built-in one. */
+  readonly check: string;
+  /** '' removes a built-in check. */
+  readonly status: string;
+  readonly output: string;
+  readonly evidence: HealthEvent['Evidence'];
+}
+
+const targetChecks = [builtInChecks.disagreement, builtInChecks.nameConflict];
+
+export function applyTargetStatuses(
+  change: FleetChange,
+  { updates }: { updates: readonly TargetUpdate[] },
+): ApplyResult {
+  const { state, catalog } = change;
+  for (const { target, revision, check, status, output, evidence } of updates) {
+    if ((state.fleet.targets.get(target) ?? state.fleet.cron_jobs.get(target))?.revision !== revision)
+      continue;
+    const meta: EventMeta = { Cause: status === 'stale' ? 'stale' : 'check', Evidence: evidence };
+    const builtIn = targetChecks.find(({ id }) => id === check);
+    if (builtIn === undefined)
+      putCheck(change, { ...catalog.check(target, check)!, status, output }, meta, 'newest');
+    else if (status === '') removeCheck(change, target, check, meta);
+    else putCheck(change, checkInput(change, target, builtInRow(builtIn, status, output)), meta, 'newest');
+  }
+  return {};
+}
+
+export function applyMaintenance(
+  change: FleetChange,
+  { node, enable, reason }: { node: string; enable: boolean; reason: string },
+): ApplyResult {
+  if (change.catalog.node(node)?.appliedAs === undefined) {
+    return reject('NOT_FOUND', `there is no target or cron job ${JSON.stringify(node)}`);
+  }
+  const { nodeMaintenance } = builtInChecks;
+  const row = builtInRow({ ...nodeMaintenance, notes: reason || nodeMaintenance.notes }, 'critical', '');
+  if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
+  else removeCheck(change, node, row.id, byOperator);
+  return {};
+}
+
+export type CronPing = { readonly secret: string } & (
+  | { readonly status: 'started'; readonly graceMs: number }
+  | { readonly status: 'passing' | 'critical'; readonly output: string; readonly dueMs: number }
+);
+
+export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult {
+  const { state, timeMs } = change;
+  const run = state.cronRuns.get(state.cronSecrets.get(ping.secret) ?? '');
+  if (run === undefined) return reject('NOT_FOUND', 'no cron job has this URL');
+  if (ping.status === 'started') {
+    const dueMs = Math.min(run.dueMs ?? Number.POSITIVE_INFINITY, timeMs + ping.graceMs);
+    setCronRun(state, run.name, { ...run, dueMs, startedMs: timeMs });
+  } else {
+    setCronRun(state, run.name, { ...run, dueMs: ping.dueMs, startedMs: null, reportedMs: timeMs });
+    setCronStatus(change, run.name, ping, 'check');
+  }
+  return {};
+}
+
+/** Has no effect if a report has changed `dueMs` since. Either sets the first deadline, or marks the job as late. */
+export type CronDeadline = { readonly name: string } & (
+  | { readonly dueMs: null; readonly firstDueMs: number }
+  | { readonly dueMs: number; readonly output: string }
+);
+
+export function applyCronDeadlines(
+  change: FleetChange,
+  { jobs }: { jobs: readonly CronDeadline[] },
+): ApplyResult {
+  const { state } = change;
+  const current = jobs.filter(({ name, dueMs }) => state.cronRuns.get(name)?.dueMs === dueMs);
+  for (const job of current) {
+    if (job.dueMs !== null)
+      setCronStatus(change, job.name, { status: 'critical', output: job.output }, 'ttl');
+    else setCronRun(state, job.name, { ...state.cronRuns.get(job.name)!, dueMs: job.firstDueMs });
+  }
+  return current.length === 0 ? unchanged : {};
+}
+
+function setCronStatus(
+  change: FleetChange,
+  name: string,
+  { status, output }: { readonly status: string; readonly output: string },
+  cause: EventMeta['Cause'],
+): void {
+  putCheck(
+    change,
+    { ...change.catalog.check(name, cronCheckId)!, status, output },
+    { Cause: cause },
+    'newest',
+  );
+}

@@ -1,0 +1,59 @@
+/** The stored definitions in parsed form, and the hosts that they select. */
+import { ExpectedError } from '../../../proto/errors.ts';
+import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import {
+  type FleetCheckDefinition,
+  type FleetDefinitions,
+  type FleetKind,
+  parseFleetDefinition,
+  type Selector,
+} from '../../../proto/schema/definitions/fleet.ts';
+import { defaultFleetPolicy, refusalOf } from '../../../proto/schema/fleet-rights.ts';
+import { matchesPatterns } from '../../../proto/text/glob.ts';
+import type { State } from '../state.ts';
+import type { FleetRow } from './state.ts';
+
+const parsedRows = new WeakMap<FleetRow, unknown>();
+
+/** Null if this server cannot parse what another one has accepted, for example because it is older or lacks a time zone. */
+export function parsedOrNull<Kind extends FleetKind>(
+  kind: Kind,
+  row: FleetRow,
+): FleetDefinitions[Kind] | null {
+  if (!parsedRows.has(row)) {
+    const parsed = parseFleetDefinition(kind, JSON.parse(row.source));
+    parsedRows.set(row, parsed.ok ? parsed.definition : null);
+  }
+  return parsedRows.get(row) as FleetDefinitions[Kind] | null;
+}
+
+/** As `parsedOrNull`, but throws PROTOCOL. */
+export function parsed<Kind extends FleetKind>(kind: Kind, row: FleetRow): FleetDefinitions[Kind] {
+  const definition = parsedOrNull(kind, row);
+  if (definition === null) throw new ExpectedError('PROTOCOL', unreadableText(row));
+  return definition;
+}
+
+export function unreadableText({ kind, name }: FleetRow): string {
+  return `The leader cannot read "${name}" in ${kind}: upgrade all servers to the same version, or apply it again.`;
+}
+
+export function isSelected({ node, meta }: Selector, host: Pick<NodeRow, 'name' | 'meta'>): boolean {
+  const metaValue = (key: string) =>
+    host.meta !== null && Object.hasOwn(host.meta, key) ? host.meta[key]! : '';
+  return (
+    matchesPatterns(node, [host.name]) &&
+    meta.every(([key, patterns]) => matchesPatterns(patterns, [metaValue(key)]))
+  );
+}
+
+/** The nodes of rollcall agents, in any state. Members of Serf and Consul never send a journal. */
+export function agentNodes({ catalog }: Readonly<State>): NodeRow[] {
+  return catalog.nodes().filter(({ external, journalId }) => !external && journalId !== '');
+}
+
+/** Why the agent of this node would refuse one of the checks; null if it would run them all. */
+export function refusalOn({ settings }: NodeRow, checks: readonly FleetCheckDefinition[]): string | null {
+  const rights = new Set(checks.flatMap((check) => check.rights));
+  return refusalOf(settings?.appliedChecks ?? defaultFleetPolicy, [...rights]);
+}

@@ -1,0 +1,62 @@
+/** What `rollcall apply` has stored, the agents that check each target, and the last report of each cron job. */
+
+import { z } from 'zod';
+import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { count, defineTable } from '../table.ts';
+import {
+  applyCronDeadlines,
+  applyCronPing,
+  applyDefinitions,
+  applyMaintenance,
+  applyTargetAgents,
+  applyTargetStatuses,
+} from './commands.ts';
+import { restoreFleet } from './restore.ts';
+import { cronRun, type FleetState, fleetRow, setAgents, setCronRun } from './state.ts';
+
+export const fleetTable = defineTable({
+  name: 'applied',
+  empty: (): FleetState => ({
+    fleet: { fleet_checks: new Map(), targets: new Map(), cron_jobs: new Map() },
+    fleetRevision: 0,
+    targetAgents: new Map(),
+    agentTargets: new Map(),
+    cronRuns: new Map(),
+    cronSecrets: new Map(),
+  }),
+  records: {
+    applied: {
+      schema: fleetRow,
+      save: ({ fleet }) => fleetKinds.flatMap((kind) => [...fleet[kind].values()]),
+      load: ({ fleet }, row) => fleet[row.kind].set(row.name, row),
+    },
+    appliedIndex: {
+      schema: count,
+      save: ({ fleetRevision }) => (fleetRevision === 0 ? [] : [fleetRevision]),
+      load(state, index) {
+        state.fleetRevision = index;
+      },
+      isRestored: false,
+    },
+    targetAgents: {
+      schema: z.tuple([z.string(), z.array(z.string()).readonly()]),
+      save: ({ targetAgents }) => targetAgents,
+      load: (state, [target, agents]) => setAgents(state, target, agents),
+      isRestored: false,
+    },
+    cronRun: {
+      schema: cronRun,
+      save: ({ cronRuns }) => cronRuns.values(),
+      load: (state, row) => setCronRun(state, row.name, row),
+    },
+  },
+  restore: restoreFleet,
+  commands: {
+    'fleet.put': { level: 1, version: 1, apply: applyDefinitions },
+    'fleet.maintenance': { level: 1, version: 1, apply: applyMaintenance },
+    'targets.assign': { level: 1, version: 1, apply: applyTargetAgents },
+    'targets.status': { level: 1, version: 1, apply: applyTargetStatuses },
+    'cron.ping': { level: 1, version: 1, apply: applyCronPing },
+    'cron.deadlines': { level: 1, version: 1, apply: applyCronDeadlines },
+  },
+});

@@ -1,0 +1,72 @@
+/** Sessions, lock delays, and the restarts that sessions wait for. Their rules are in `server/fsm/kv/sessions.ts`. */
+import { z } from 'zod';
+import { sessionRow } from '../../../proto/schema/rpc/sessions.ts';
+import { defineTable } from '../table.ts';
+import {
+  addSession,
+  applyCreate,
+  applyDestroy,
+  applyExpire,
+  checkSessionsOf,
+  endSession,
+  onSessionEvent,
+  type SessionChange,
+  startLockDelay,
+} from './sessions.ts';
+import { restart, type SessionsState, wait } from './state.ts';
+
+export const sessionsTable = defineTable({
+  name: 'sessions',
+  empty: (): SessionsState => ({
+    sessions: new Map(),
+    sessionsOfNode: new Map(),
+    lockDelays: new Map(),
+    restarts: new Map(),
+  }),
+  records: {
+    session: { schema: sessionRow, save: ({ sessions }) => sessions.values(), load: addSession },
+    lockDelay: {
+      schema: z.tuple([z.string(), wait]),
+      save: ({ lockDelays }) => lockDelays,
+      load: ({ lockDelays }, row) => lockDelays.set(...row),
+      isRestored: false,
+    },
+    restart: {
+      schema: z.tuple([z.string(), restart]),
+      save: ({ restarts }) => restarts,
+      load: ({ restarts }, row) => restarts.set(...row),
+      isRestored: false,
+    },
+  },
+  /**
+   * As in Consul, the saved sessions are back, and newer ones end. It runs before the keys are replaced, so that every lock that is lost
+   * gets its lock delay. A saved session whose node or check has failed since ends in `onCatalogChange`.
+   */
+  restore(change: SessionChange, saved) {
+    const { state, index } = change;
+    for (const session of [...state.sessions.values()]) {
+      for (const { key } of state.keys.heldBy(session.id)) {
+        if (saved.keys.rows.get(key)?.session !== session.id) startLockDelay(change, key, session);
+      }
+      if (!saved.sessions.has(session.id))
+        endSession(change, session, { cause: 'operator', text: 'a snapshot was restored' });
+    }
+    for (const session of saved.sessions.values()) addSession(state, { ...session, createIndex: index });
+  },
+  commands: {
+    'session.create': { level: 1, version: 1, apply: applyCreate },
+    'session.destroy': { level: 1, version: 1, apply: applyDestroy },
+    'session.expire': { level: 1, version: 1, apply: applyExpire },
+  },
+  onEvent(change: SessionChange, event) {
+    onSessionEvent(change, event);
+    // `endSession` marks the table itself.
+    return false;
+  },
+  onCatalogChange(change: SessionChange, { nodes }) {
+    const { sessionsOfNode } = change.state;
+    for (const node of change.restored === null ? nodes : [...sessionsOfNode.keys()].sort()) {
+      if (sessionsOfNode.has(node)) checkSessionsOf(change, node);
+    }
+  },
+});

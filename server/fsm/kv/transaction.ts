@@ -1,0 +1,210 @@
+/** Runs the operations of a transaction, with Consul's results and texts. Later operations see earlier ones. */
+import type { KeyOperation, KeyRow, OperationError, TransactionResult } from '../../../proto/rpc.ts';
+import type { Change } from '../change.ts';
+import type { StateHead } from '../core-state.ts';
+import { type ApplyResult, reject } from '../outcome.ts';
+import {
+  deletePrefix,
+  type KeyChange,
+  sizeOf,
+  type Tree,
+  trackedChangesMax,
+  valuesWithPrefix,
+} from './key-store.ts';
+import { isOver, type KvState } from './state.ts';
+
+/** Of all `get-tree` operations together. Every server computes them without a pause. */
+const resultsMax = 250_000;
+/** Characters of their keys and values. The same tree can be read 64 times, and an agent keeps the whole answer in memory. */
+const treeLengthMax = 64 * 1024 * 1024;
+/** A full store must not keep a standby from taking over. So locks with values up to this size may exceed the limit by a tenth. */
+const lockBytesMax = 4 * 1024;
+
+type Failure = Omit<OperationError, 'at'>;
+const conflict = (what: string): Failure => ({ kind: 'conflict', what });
+const invalid = (what: string): Failure => ({ kind: 'invalid', what });
+
+/** `bytesMax`: the leader's size limit of the store. */
+export function applyTransaction(
+  change: Change<KvState>,
+  { operations, bytesMax }: { operations: readonly KeyOperation[]; bytesMax: number },
+): ApplyResult<TransactionResult> {
+  const { keys } = change.state;
+  // Changes that may have to be dropped go to a copy, which shares the rest of the tree.
+  const needsCopy = operations.length !== 1 || keys.bytes + sizeOf(operations[0]) > bytesMax;
+  const transaction = new Transaction(change.state, needsCopy ? keys.rows.clone() : keys.rows, change.index);
+  const result = transaction.run(operations);
+  const { rows, changes, unlistedBytes } = transaction;
+  if (result.errors.length > 0 || (changes.length === 0 && unlistedBytes === 0)) return result;
+  const growth = changes.reduce(
+    (sum, [before, after]) => sum + sizeOf(after) - sizeOf(before),
+    -unlistedBytes,
+  );
+  const limit = changes.every(isSmallLockChange) ? bytesMax * 1.1 : bytesMax;
+  if (growth > 0 && keys.bytes + growth > limit) {
+    return reject(
+      'STORE_FULL',
+      `the key/value store is full: it has ${keys.bytes} of ${bytesMax} bytes, and this write needs ${growth} more. Delete keys, or raise limits.kv_max_store_size on all servers.`,
+    );
+  }
+  keys.commit(rows, changes, change.index, change.catalog.indexes, unlistedBytes);
+  // A new leader would start it again, although it is over.
+  for (const [before, after] of changes) {
+    if (after?.session && !before?.session) change.state.lockDelays.delete(after.key);
+  }
+  return result;
+}
+
+/** For operations that write nothing. */
+export function readTransaction(state: StateHead & KvState, operations: readonly KeyOperation[]) {
+  return new Transaction(state, state.keys.rows, state.index).run(operations);
+}
+
+function isSmallLockChange([before, after]: KeyChange): boolean {
+  return Boolean(before?.session || after?.session) && sizeOf(after) <= lockBytesMax;
+}
+
+/** Changes `rows`. An operation that fails changes nothing. */
+class Transaction {
+  readonly rows: Tree<KeyRow>;
+  readonly changes: KeyChange[] = [];
+  /** Size of the unlocked rows of very large deleted trees. Listing them in `changes` would block the thread. */
+  unlistedBytes = 0;
+  readonly #state: StateHead & KvState;
+  readonly #index: number;
+  #results: KeyRow[] = [];
+  #treeLength = 0;
+
+  constructor(state: StateHead & KvState, rows: Tree<KeyRow>, index: number) {
+    this.#state = state;
+    this.rows = rows;
+    this.#index = index;
+  }
+
+  run(operations: readonly KeyOperation[]): TransactionResult {
+    const errors: OperationError[] = [];
+    for (const [at, operation] of operations.entries()) {
+      const failure = this.#run(operation);
+      if (failure !== null) errors.push({ at, ...failure });
+    }
+    return { results: errors.length === 0 ? this.#results : [], errors };
+  }
+
+  #run(operation: KeyOperation): Failure | null {
+    const { verb, key, index, session } = operation;
+    if (verb === 'get-tree') return this.#getTree(key);
+    if (verb === 'delete-tree') return this.#deleteTree(key);
+    if (key === '') return invalid('Must provide key');
+    const row = this.rows.get(key);
+    const quoted = () => JSON.stringify(key);
+    switch (verb) {
+      case 'get':
+        return row === undefined ? conflict(`key ${quoted()} doesn't exist`) : this.#add(row);
+      case 'get-or-empty':
+        return this.#add(
+          row ?? { key, value: '', flags: '0', lockIndex: 0, session: '', createIndex: 0, modifyIndex: 0 },
+        );
+      case 'check-not-exists':
+        return row === undefined ? null : conflict(`key ${quoted()} exists`);
+      case 'check-index':
+        if (row === undefined) return conflict(`failed to check index, key ${quoted()} doesn't exist`);
+        if (row.modifyIndex === index) return this.#add({ ...row, value: '' });
+        return conflict(
+          `failed index check for key ${quoted()}, current modify index ${row.modifyIndex} != ${index}`,
+        );
+      case 'check-session':
+        if (row === undefined) return conflict(`failed to check session, key ${quoted()} doesn't exist`);
+        if (row.session === session) return this.#add({ ...row, value: '' });
+        return conflict(
+          `failed session check for key ${quoted()}, current session "${row.session}" != ${JSON.stringify(session)}`,
+        );
+      case 'cas':
+        if ((row?.modifyIndex ?? 0) !== index)
+          return conflict(`failed to set key ${quoted()}, index is stale`);
+        return this.#put(row, operation, 0, row?.session ?? '');
+      case 'set':
+        return this.#put(row, operation, 0, row?.session ?? '');
+      case 'delete-cas':
+        if (row !== undefined && row.modifyIndex !== index)
+          return conflict(`failed to delete key ${quoted()}, index is stale`);
+        return this.#delete(row);
+      case 'delete':
+        return this.#delete(row);
+      case 'lock':
+        return this.#lock(row, operation);
+      case 'unlock':
+        if (session === '') return invalid('missing session');
+        if (row?.session === session) return this.#put(row, operation, row.lockIndex, '');
+        return conflict(`failed to unlock key ${quoted()}, lock isn't held, or is held by another session`);
+      default:
+        return invalid(`unknown KV verb ${JSON.stringify(verb)}`);
+    }
+  }
+
+  #lock(row: KeyRow | undefined, operation: KeyOperation): Failure | null {
+    const { key, session } = operation;
+    const delay = this.#state.lockDelays.get(key);
+    if (delay !== undefined && !isOver(delay, this.#state)) {
+      return conflict(`failed to lock key ${JSON.stringify(key)} due to lock delay`);
+    }
+    if (session === '') return invalid('missing session');
+    if (!this.#state.sessions.has(session)) return invalid(`invalid session ${JSON.stringify(session)}`);
+    if (row?.session === session) return this.#put(row, operation, row.lockIndex, session);
+    if (row?.session) return conflict(`failed to lock key ${JSON.stringify(key)}, lock is already held`);
+    return this.#put(row, operation, (row?.lockIndex ?? 0) + 1, session);
+  }
+
+  /** A write that changes nothing keeps the index, so it wakes nobody. */
+  #put(
+    before: KeyRow | undefined,
+    { key, value, flags }: KeyOperation,
+    lockIndex: number,
+    session: string,
+  ): null {
+    const isSame =
+      before?.value === value &&
+      before.flags === flags &&
+      before.lockIndex === lockIndex &&
+      before.session === session;
+    const createIndex = before?.createIndex ?? this.#index;
+    const modifyIndex = isSame ? before.modifyIndex : this.#index;
+    if (!isSame) {
+      const after = { key, value, flags, lockIndex, session, createIndex, modifyIndex };
+      this.rows.set(key, after);
+      this.changes.push([before, after]);
+    }
+    return this.#add({ key, value: '', flags, lockIndex, session, createIndex, modifyIndex });
+  }
+
+  #delete(row: KeyRow | undefined): null {
+    if (row !== undefined && this.rows.delete(row.key)) this.changes.push([row, undefined]);
+    return null;
+  }
+
+  #deleteTree(prefix: string): null {
+    const rows = deletePrefix(this.rows, prefix);
+    for (const row of rows) {
+      if (rows.length > trackedChangesMax && row.session === '') this.unlistedBytes += sizeOf(row);
+      else this.changes.push([row, undefined]);
+    }
+    return null;
+  }
+
+  #getTree(prefix: string): Failure | null {
+    const fits = () => this.#results.length <= resultsMax && this.#treeLength <= treeLengthMax;
+    if (fits()) {
+      const rows = valuesWithPrefix(this.rows, prefix);
+      for (const { key, value } of rows) this.#treeLength += key.length + value.length;
+      this.#results = this.#results.concat(rows);
+    }
+    if (fits()) return null;
+    return invalid(
+      `a transaction returns at most ${resultsMax} keys and 64 MiB: use GET /v1/kv/PREFIX?recurse`,
+    );
+  }
+
+  #add(result: KeyRow): null {
+    this.#results.push(result);
+    return null;
+  }
+}

@@ -1,0 +1,53 @@
+/** Merges the problems of a snapshot that an operator restores. As in the catalog, agents that the cluster knows keep theirs. */
+import { isFleetNodeIn } from '../fleet/state.ts';
+import type { RestoreContext } from '../table.ts';
+import { end, momentOf, type ProblemChange, put } from './lifecycle.ts';
+import { updateService } from './services.ts';
+import { newestRows, type ProblemsState, rowsOf, setIn } from './state.ts';
+
+export function restoreProblems(
+  change: ProblemChange,
+  saved: ProblemsState,
+  { catalogBefore, isSameLog, shiftMs }: RestoreContext,
+): void {
+  const { state, catalog } = change;
+  const isKept = (node: string) =>
+    node === '' ||
+    catalogBefore.node(node)?.external === false ||
+    isFleetNodeIn(catalog, catalogBefore.node(node)) ||
+    (state.absentNodes.has(node) && catalog.node(node) === undefined);
+  const isTaken = (node: string) =>
+    !isKept(node) && (catalog.node(node) !== undefined || saved.absentNodes.has(node));
+  const shifted = (elapsedMs: number | null) => (elapsedMs === null ? null : elapsedMs + shiftMs);
+  for (const row of newestRows(state)) if (!isKept(row.subject.node)) end(change, row, momentOf(change), '');
+  for (const row of newestRows(saved)) {
+    const { node, serviceName } = row.subject;
+    if (node === '' ? state.problems.get('')?.has(serviceName) : !isTaken(node)) continue;
+    if (row.ended !== null) continue;
+    state.earlierProblems.delete(row.id);
+    put(change, {
+      ...row,
+      offset: isSameLog ? row.offset : 0,
+      severityOffset: isSameLog ? row.severityOffset : 0,
+      countedElapsedMs: row.countedElapsedMs + shiftMs,
+      start: row.start && { ...row.start, elapsedMs: row.start.elapsedMs + shiftMs },
+      expiresElapsedMs: shifted(row.expiresElapsedMs),
+    });
+  }
+  for (const map of [state.checkStarts, state.absentNodes]) {
+    for (const node of map.keys()) if (!isKept(node)) map.delete(node);
+  }
+  for (const [node, starts] of saved.checkStarts) {
+    if (isTaken(node))
+      for (const [id, elapsedMs] of starts) setIn(state.checkStarts, node, id, elapsedMs + shiftMs);
+  }
+  for (const [node, absent] of saved.absentNodes) {
+    if (isTaken(node))
+      state.absentNodes.set(node, { ...absent, missingElapsedMs: shifted(absent.missingElapsedMs) });
+  }
+  const names = [
+    ...catalog.takeChanges().services,
+    ...rowsOf(state, '').map(({ subject }) => subject.serviceName),
+  ];
+  for (const name of new Set(names)) updateService(change, name);
+}

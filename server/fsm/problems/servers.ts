@@ -1,0 +1,55 @@
+/** The warnings of the servers about themselves, as problems. */
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { isLimitName, sharedLimits } from '../shared-limits.ts';
+import type { State } from '../state.ts';
+import type { ServerWarning } from '../tables/server-warnings.ts';
+import { subjectOf } from './subject.ts';
+
+/** What silences match, and what the title says. */
+export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'node' | 'subject'>) {
+  const names = {
+    voter: 'Raft voter',
+    disk: 'Free space of data_dir',
+    delivery: `Delivery to ${subject}`,
+    notify: 'Notifications',
+    config: 'Configuration of notifications',
+  };
+  const name = isLimitName(kind) ? `Limit of ${sharedLimits[kind].what}` : names[kind];
+  return { node, service: '', check: `_server_${kind}`, name };
+}
+
+/** Critical if failures are already going unnoticed. */
+export function severityOf(warning: ServerWarning): Problem['severity'] {
+  return warning.kind === 'delivery' || warning.kind === 'notify' ? 'critical' : 'warning';
+}
+
+export function serverProblem({ catalog }: Readonly<State>, warning: ServerWarning, wallMs: number): Problem {
+  const { node, output, offset, sinceMs } = warning;
+  const { check, name } = namesOf(warning);
+  const severity = severityOf(warning);
+  const failingMs = Math.max(0, wallMs - sinceMs);
+  return {
+    ...subjectOf(catalog, node),
+    check,
+    checkName: name,
+    kind: 'server',
+    key: `server ${warning.kind} ${warning.subject}`,
+    id: `${offset}`,
+    severity,
+    status: severity,
+    output,
+    offset,
+    severityOffset: offset,
+    sinceMs,
+    criticalSinceMs: severity === 'critical' ? sinceMs : null,
+    failingMs,
+    criticalMs: severity === 'critical' ? failingMs : 0,
+    earlierMs: 0,
+    paused: '',
+    isStarting: false,
+    startPeriodUntilMs: null,
+    isMarked: false,
+    causes: [],
+    ended: null,
+  };
+}

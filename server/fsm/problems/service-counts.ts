@@ -1,0 +1,23 @@
+/** How many instances of each service are healthy, and how many there should be. */
+import { consulServiceName } from '../../../proto/schema/constants.ts';
+import type { ProblemList } from '../../../proto/schema/rpc/problems.ts';
+import type { State } from '../state.ts';
+
+/** Sorted by name. The service of the servers is left out. */
+export function serviceCounts({ catalog, absentNodes }: Readonly<State>): ProblemList['services'] {
+  const counts = new Map<string, ProblemList['services'][number]>();
+  for (const [name, { up, down, maintenance }] of catalog.discovery.all()) {
+    counts.set(name, {
+      name,
+      healthy: up.size,
+      expected: up.size + down.size + maintenance.size,
+      stopped: 0,
+    });
+  }
+  for (const name of [...absentNodes.values()].flatMap(({ services }) => services)) {
+    const { healthy = 0, expected = 0, stopped = 0 } = counts.get(name) ?? {};
+    if (name !== consulServiceName)
+      counts.set(name, { name, healthy, expected: expected + 1, stopped: stopped + 1 });
+  }
+  return [...counts.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+}

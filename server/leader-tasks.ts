@@ -1,0 +1,221 @@
+/**
+ * Background tasks that run only on the leader. They start after an election (Consul's `establishLeadership`) and stop when
+ * leadership is lost (`revokeLeadership`).
+ */
+
+import { setMaxListeners } from 'node:events';
+import type { DefaultPolicy } from '../proto/acl/authorizer.ts';
+import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
+import type { Rpc } from '../proto/rpc.ts';
+import { storeBytesDefault } from '../proto/schema/kv.ts';
+import { type NodeLimits, nodeLimitsDefault } from '../proto/schema/node-limits.ts';
+import type { Consensus } from './consensus/consensus.ts';
+import { transferLeadership } from './consensus/transfer-leadership.ts';
+import { watchCronJobs } from './fleet/cron-jobs.ts';
+import type { SizeLimit } from './fsm/catalog/size-limit.ts';
+import { AgentWatch } from './leader/agent-watch.ts';
+import { Autopilot, type AutopilotLimits } from './leader/autopilot.ts';
+import type { LeaderContext, LeaderTask, RetentionLimits } from './leader/context.ts';
+import { CursorLeases } from './leader/cursor-leases.ts';
+import { expireProblems } from './leader/expire-problems.ts';
+import { writeInitialEnrollment } from './leader/initial-enrollment.ts';
+import { createInitialToken } from './leader/initial-token.ts';
+import { createLinkKey } from './leader/link-key.ts';
+import { watchOutages } from './leader/outage-watch.ts';
+import { raiseCommandLevel } from './leader/raise-command-level.ts';
+import { RateLimits } from './leader/rate-limits.ts';
+import { trimEvents } from './leader/retention.ts';
+import { SessionExpiry } from './leader/session-expiry.ts';
+import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
+import { Liveness } from './liveness/liveness.ts';
+import { NotifyTask } from './notify/notify-task.ts';
+import type { SoftState } from './raft/ready.ts';
+import { startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
+import { TargetMonitor } from './targets/monitor.ts';
+
+export interface LeaderTasksLimits {
+  readonly liveness?: Partial<LivenessLimits>;
+  readonly autopilot?: Partial<AutopilotLimits>;
+  readonly retention?: Partial<RetentionLimits>;
+  /** Size limit of the key/value store in bytes. Default 128 MiB. */
+  readonly storeBytesMax?: number;
+  readonly nodeLimits?: Partial<NodeLimits>;
+  /** Null or missing: access control is off. */
+  readonly acl?: ServerAclConfig | null;
+}
+
+export interface ServerAclConfig {
+  readonly defaultPolicy: DefaultPolicy;
+  /** Secret of the first management token; null: created with `rollcall acl bootstrap`. */
+  readonly initialManagement: string | null;
+}
+
+export interface LeaderTasksOptions
+  extends Pick<
+    LeaderContext,
+    | 'id'
+    | 'datacenter'
+    | 'clock'
+    | 'random'
+    | 'logger'
+    | 'gossip'
+    | 'notify'
+    | 'commandLevel'
+    | 'probeSelf'
+    | 'rpc'
+    | 'pingAgent'
+    | 'initialEnrollment'
+  > {
+  readonly name: string;
+  readonly consensus: Consensus;
+  readonly localRpc: Rpc;
+}
+
+/** A new task is one more function in this list. */
+const tasks: readonly LeaderTask[] = [
+  raiseCommandLevel,
+  trimEvents,
+  createLinkKey,
+  watchOutages,
+  expireProblems,
+  createInitialToken,
+  watchCronJobs,
+  writeInitialEnrollment,
+];
+
+/** Starts the tasks in each term as leader. Those that RPC methods call are objects, and are the public fields. */
+export class LeaderTasks {
+  readonly agentWatch: AgentWatch;
+  readonly autopilot: Autopilot;
+  readonly cursors: CursorLeases;
+  readonly notify: NotifyTask;
+  readonly rateLimits: RateLimits;
+  readonly sizeLimit: SizeLimit;
+  readonly storeBytesMax: number;
+  /** These two are null until this server leads and has applied all entries of earlier leaders. */
+  targets: TargetMonitor | null = null;
+  sessions: SessionExpiry | null = null;
+  readonly #options: LeaderTasksOptions;
+  readonly #leader: LeaderContext;
+  readonly #livenessContext: LivenessContext;
+  #liveness: Liveness | null = null;
+  /** Null while this server is not the leader. */
+  #leading: { readonly term: number; readonly controller: AbortController } | null = null;
+  /** Null while this server knows no leader. */
+  #leaderTerm: number | null = null;
+  /** When this server lost the last leader, in Unix milliseconds; null when it has seen none since its start. */
+  #leaderLostMs: number | null = null;
+  /** When it last had one before its start. */
+  readonly #savedLeaderMs: number;
+
+  constructor(options: LeaderTasksOptions, limits: LeaderTasksLimits) {
+    const { raftNode, fsm, identity, events } = options.consensus;
+    this.storeBytesMax = limits.storeBytesMax ?? storeBytesDefault;
+    const leader: LeaderContext = {
+      ...options,
+      storeBytesMax: this.storeBytesMax,
+      events,
+      retention: limits.retention ?? {},
+      initialManagement: limits.acl?.initialManagement ?? null,
+      state: () => fsm.state,
+      elapsedMs: () => raftNode.elapsedMs,
+      membership: () => raftNode.status().membership,
+      raftStatus: () => raftNode.status(),
+      transferLeadership: (to) => transferLeadership(raftNode, options.clock, to),
+      propose: (body) => raftNode.propose(body),
+      confirmLeader: () => raftNode.readBarrier('consistent'),
+    };
+    this.#options = options;
+    this.#savedLeaderMs = options.consensus.lastLeader.moment.wallMs;
+    this.#leader = leader;
+    this.#livenessContext = {
+      ...leader,
+      name: options.name,
+      startedMs: options.clock.nowMs(),
+      hasAccessControl: Boolean(limits.acl),
+      limits: limits.liveness ?? {},
+      uptime: (node) => options.localRpc.call('agent.uptime', { node }),
+      voters: () => leader.membership().voters,
+      probe: (server, params, timeoutMs) =>
+        (server === options.id ? options.localRpc : options.rpc(server)).call('liveness.probe', params, {
+          timeoutMs,
+        }),
+    };
+    this.agentWatch = new AgentWatch(leader);
+    this.autopilot = new Autopilot(
+      {
+        ...leader,
+        identity,
+        raftNode,
+        servers: () => fsm.state.servers,
+        catalogName: (id) => fsm.state.catalog.nodeById(id)?.name,
+        bannedServers: () => fsm.state.bannedServers,
+        config: () => fsm.state.autopilot?.config ?? null,
+        commandLevel: () => fsm.state.level,
+      },
+      limits.autopilot,
+    );
+    const nodeLimits = { ...nodeLimitsDefault, ...limits.nodeLimits };
+    this.sizeLimit = { rowsMax: nodeLimits.rowsMax, bytesMax: nodeLimits.bytesMax };
+    this.rateLimits = new RateLimits(leader, nodeLimits);
+    this.cursors = new CursorLeases(leader);
+    this.notify = new NotifyTask(leader, options.notify);
+  }
+
+  /** Throws NO_LEADER until this server leads and has applied all entries of earlier leaders. */
+  liveness(): Liveness {
+    if (this.#liveness === null) throw new ExpectedError('NO_LEADER');
+    return this.#liveness;
+  }
+
+  /** The snapshot may have nodes that no longer run. */
+  onRestored(): void {
+    this.#liveness?.compare();
+  }
+
+  onSoftState({ leader, role, term }: SoftState): void {
+    // A leader that could not even commit its election has not ended the time without one.
+    const hasLed = this.#leaderTerm !== null && this.#leaderTerm === this.#leader.state().electedTerm;
+    if (hasLed && leader === null) this.#leaderLostMs = this.#options.clock.wallMs();
+    this.#leaderTerm = leader === null ? null : term;
+    if (role === 'leader' && term === this.#leading?.term) return;
+    this.stop();
+    if (role !== 'leader') return;
+    const controller = new AbortController();
+    // Each task adds a listener, and Node.js warns about more than ten.
+    setMaxListeners(0, controller.signal);
+    this.#leading = { term, controller };
+    void this.#lead(term, controller.signal);
+  }
+
+  stop(): void {
+    this.#leading?.controller.abort();
+    this.#leading = null;
+    this.#liveness = null;
+    this.targets = null;
+    this.sessions = null;
+  }
+
+  /** Starts the tasks after this server has applied all entries of earlier leaders. */
+  async #lead(term: number, signal: AbortSignal): Promise<void> {
+    const { id, logger, state, propose, confirmLeader } = this.#leader;
+    try {
+      await confirmLeader();
+      if (signal.aborted) return;
+      // After a restart, the saved time or the newest command is the last proof of a leader. 0 when there is none.
+      const lostMs = Math.round(this.#leaderLostMs ?? Math.max(this.#savedLeaderMs, state().events.timeMs));
+      this.#liveness = new Liveness(this.#livenessContext, signal);
+      this.targets = new TargetMonitor(this.#leader, signal);
+      this.sessions = new SessionExpiry(this.#leader, signal);
+      const { agentWatch, autopilot, cursors, notify } = this;
+      for (const task of [agentWatch, autopilot, cursors, this.rateLimits]) task.start(signal);
+      notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));
+      for (const task of tasks) void task(this.#leader, signal);
+      const election = { kind: 'leader.elected', v: 1, node: this.#options.name, nodeId: id, term } as const;
+      await propose(lostMs > 0 ? { ...election, leaderlessSinceMs: lostMs } : election);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      logger.debug(`leadership of term ${term} ended early: ${messageOf(error)}`);
+    }
+  }
+}

@@ -1,0 +1,52 @@
+/** A follower sends a notification for the leader. It uses its own configuration of the receiver, so no credentials are passed on. */
+
+import type { Clock } from '../../../proto/host.ts';
+import type { ServerId } from '../../../proto/raft.ts';
+import type { ParamsOf } from '../../../proto/rpc.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
+import type { Fsm } from '../../fsm/fsm.ts';
+import type { DeliveryResult, Notification } from '../notification.ts';
+import type { NotifyPorts } from '../notify-task.ts';
+import { timeoutMsOf } from '../receivers/common/settings.ts';
+
+interface RelayRequest {
+  readonly context: { readonly id: ServerId; readonly clock: Clock; readonly notify: NotifyPorts };
+  readonly consensus: {
+    readonly fsm: Fsm;
+    readonly raftNode: {
+      readonly softState: { readonly leader: ServerId | null };
+      onSoftState(listener: () => void): () => void;
+    };
+  };
+  readonly caller: { readonly nodeId: string };
+}
+
+/** After this time a follower has ended its attempt, which may consist of two requests. */
+export function relayMsMax(config: ReceiverConfig): number {
+  return 2 * timeoutMsOf(config);
+}
+
+export async function relay(
+  { notification, startByMs }: ParamsOf<'notify.relay'>,
+  { context: { id, clock, notify }, consensus: { raftNode, fsm }, caller }: RelayRequest,
+): Promise<DeliveryResult> {
+  const server = `server ${fsm.state.catalog.nodeById(id)?.name ?? id}`;
+  const config = notify.config()?.receivers.find(({ name }) => name === notification.receiver);
+  if (config === undefined) return { kind: 'retry', reason: `${server} does not have this receiver` };
+  const receiver = await notify.makeReceiver(config);
+  // Otherwise another server may have sent later notifications by now.
+  const isCurrent = raftNode.softState.leader === caller.nodeId && clock.nowMs() <= startByMs;
+  if (!isCurrent) return { kind: 'retry', reason: `the request to send it reached ${server} too late` };
+  const ended = new AbortController();
+  const timer = clock.after(relayMsMax(config), () => ended.abort());
+  const unsubscribe = raftNode.onSoftState(() => ended.abort());
+  try {
+    const result = await receiver.send(notification as unknown as Notification, ended.signal);
+    return result.kind === 'delivered'
+      ? { ...result, warning: result.warning ?? `sent by ${server}, after attempts of the leader failed` }
+      : result;
+  } finally {
+    timer.cancel();
+    unsubscribe();
+  }
+}

@@ -1,0 +1,12 @@
+import { fleetKinds } from '../../../proto/schema/constants.ts';
+import type { FleetKind } from '../../../proto/schema/definitions/fleet.ts';
+import type { FleetSource } from '../../../proto/schema/rpc/fleet.ts';
+
+/** As in a file for `rollcall apply`. */
+export type Definitions = Partial<Record<FleetKind, readonly object[]>>;
+
+export function sourcesOf(definitions: Definitions): FleetSource[] {
+  return fleetKinds.flatMap((kind) =>
+    (definitions[kind] ?? []).map((each) => ({ kind, source: JSON.stringify(each) })),
+  );
+}

@@ -1,0 +1,89 @@
+/** A cluster whose time passes in one step, and its recorded availability. */
+import { fullAccess } from '../../../../proto/acl/access.ts';
+import { encode } from '../../../../proto/codec.ts';
+import type { ReportQuery, SubjectKind } from '../../../../proto/rpc.ts';
+import { runAtOnce } from '../../../../proto/slices/scheduler.ts';
+import { type Now, readAvailability, readReport } from '../../../../server/fsm/availability/read.ts';
+import { recordsIn } from '../../../../server/fsm/restore-snapshot.ts';
+import { viewState } from '../../../../server/fsm/snapshot.ts';
+import { checkOf } from '../../fsm-harness.ts';
+import { ProblemsHarness } from '../problems/harness.ts';
+
+export class AvailabilityHarness extends ProblemsHarness {
+  #term = 0;
+
+  get now(): Now {
+    return { wallMs: this.timeMs, elapsedMs: this.elapsedMs, leaderlessSinceMs: null };
+  }
+
+  pass(seconds: number): void {
+    this.timeMs += seconds * 1_000;
+    this.elapsedMs += seconds * 1_000;
+  }
+
+  fail(node: string): void {
+    this.apply({
+      kind: 'node.failed',
+      v: 1,
+      node,
+      life: this.fsm.state.catalog.node(node)!.life,
+      evidence: null,
+    });
+  }
+
+  elect(leaderlessSinceMs: number): void {
+    this.#term += 1;
+    this.apply({
+      kind: 'leader.elected',
+      v: 1,
+      node: 's1',
+      nodeId: 'id-s1',
+      term: this.#term,
+      leaderlessSinceMs,
+    });
+  }
+
+  /** A node without an agent, with one check that does not affect discovery. */
+  target(name: string, status: string, id = 'home'): void {
+    const node = { name, id: '', address: name, datacenter: 'dc1', taggedAddresses: null, meta: null };
+    const check = checkOf(id, { status, definition: { AffectsDiscovery: false } });
+    const checks = [{ ...check, node: name, serviceName: '', serviceTags: [] }];
+    this.apply({
+      kind: 'catalog.register',
+      v: 1,
+      node: { ...node, skipUpdate: false },
+      service: null,
+      checks,
+    });
+  }
+
+  save(): Uint8Array {
+    return encode(viewState(this.fsm.state).records);
+  }
+
+  restore(snapshot: Uint8Array): void {
+    const id = `restore-${this.fsm.state.index}`;
+    this.apply({ kind: 'restore.begin', v: 1, id });
+    this.apply({ kind: 'restore.piece', v: 1, id, number: 1, records: encode(recordsIn(1, snapshot, 1)) });
+    this.apply({ kind: 'restore.finish', v: 1, id, pieces: 1 });
+  }
+
+  read(name = 'shop', kind: SubjectKind = 'service', now = this.now) {
+    return readAvailability(this.fsm.state, { kind, name, sinceMs: 0, dayStartsMs: [] }, now);
+  }
+
+  /** Each status with its length in seconds, such as `passing 60`. */
+  spans(name = 'shop', kind: SubjectKind = 'service', now = this.now): string[] {
+    const { spans, untilMs } = this.read(name, kind, now);
+    return spans.map(
+      ({ status, fromMs }, at) =>
+        `${status || 'unknown'} ${((spans[at + 1]?.fromMs ?? untilMs) - fromMs) / 1_000}`,
+    );
+  }
+
+  report(query: Partial<ReportQuery> = {}, access = fullAccess) {
+    const all = { kind: '', names: [], text: '', offset: 0, limit: null, withIncidents: false } as const;
+    const whole = { ...all, sinceMs: 0, untilMs: null, dayStartsMs: [], ...query };
+    return runAtOnce(readReport(() => [this.fsm.state, this.now], whole, access));
+  }
+}

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { removedMax } from '../../../../server/fsm/availability/state.ts';
+import { startMs } from '../../fsm-harness.ts';
+import { AvailabilityHarness } from './harness.ts';
+
+test('a report says when removed nodes were forgotten, and they do not displace removed services', () => {
+  const cluster = new AvailabilityHarness();
+  cluster.register('web-1', 'a', 'passing');
+  cluster.pass(60);
+  cluster.deregister('web-1', 'a');
+  for (let n = 0; n <= removedMax; n++) {
+    cluster.target(`job-${n}`, 'passing');
+    cluster.pass(1);
+    cluster.apply({ kind: 'catalog.deregister', v: 1, node: `job-${n}`, serviceId: '', checkId: '' });
+  }
+  cluster.loadOwnSnapshot();
+  expect(cluster.report({ names: ['shop', 'job-0', 'job-1'] })).toMatchObject({
+    rows: [{ name: 'shop' }, { name: 'job-1' }],
+    forgottenUntilMs: startMs + 61_000,
+  });
+  cluster.pass(402 * 86_400);
+  cluster.apply({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: true });
+  cluster.shutDown('web-1');
+  expect([...cluster.fsm.state.tracks.node.removed.keys()]).toEqual(['web-1']);
+});
