@@ -82,7 +82,7 @@ export class RunLoop {
     this.#timer?.cancel();
     this.#nextStartMs = atMs;
     if (this.#stopped || atMs === Number.POSITIVE_INFINITY) return;
-    const mustRefresh = schedule.nextCronMs !== null && atMs - clock.nowMs() > cronRefreshMs;
+    const mustRefresh = schedule.nextCronWallMs !== null && atMs - clock.nowMs() > cronRefreshMs;
     this.#timer = mustRefresh ? clock.after(cronRefreshMs, () => this.start()) : timers.at(atMs, this.#onDue);
   }
 

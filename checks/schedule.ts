@@ -31,7 +31,7 @@ export interface CheckSchedule {
   readonly staleAfterIntervals: number;
   readonly timeoutMs: number;
   /** Next time of a cron expression, Unix milliseconds; null: the check has an interval. */
-  readonly nextCronMs: ((afterWallMs: number) => number | null) | null;
+  readonly nextCronWallMs: ((afterWallMs: number) => number | null) | null;
 }
 
 export function scheduleOf(
@@ -50,7 +50,7 @@ export function scheduleOf(
     recoveryIntervalMaxMs: Math.max(recoveryIntervalMs, definition.recoveryIntervalMaxMs ?? 0),
     staleAfterIntervals,
     timeoutMs,
-    nextCronMs: cron === null ? null : cronTimes(cron),
+    nextCronWallMs: cron === null ? null : cronTimes(cron),
   };
 }
 
@@ -67,7 +67,7 @@ export function offsetOf(node: string, checkId: string, intervalMs: number): num
 
 /** Time of the first start on the monotonic clock; Infinity when there is none. */
 export function firstStartMs(schedule: CheckSchedule, now: Now): number {
-  if (schedule.nextCronMs !== null) return toMonotonic(schedule.nextCronMs(now.wallMs), now);
+  if (schedule.nextCronWallMs !== null) return toMonotonic(schedule.nextCronWallMs(now.wallMs), now);
   const withinMs = Math.min(schedule.intervalMs, schedule.firstRunMs);
   return now.nowMs + (schedule.offsetMs / schedule.intervalMs) * withinMs;
 }
@@ -79,7 +79,7 @@ export function nextStartMs(
   startedAtMs: number,
   now: Now,
 ): number {
-  if (schedule.nextCronMs !== null) return firstStartMs(schedule, now);
+  if (schedule.nextCronWallMs !== null) return firstStartMs(schedule, now);
   const { intervalMs, offsetMs } = schedule;
   const currentMs = currentIntervalMs(schedule, state);
   if (currentMs !== intervalMs) return Math.max(now.nowMs, startedAtMs + currentMs);
@@ -99,15 +99,15 @@ function currentIntervalMs(schedule: CheckSchedule, state: CheckState): number {
 
 /** Time on the monotonic clock at which the newest result is too old; Infinity: never. */
 export function staleAtMs(schedule: CheckSchedule, state: CheckState, now: Now): number {
-  const { intervalMs, staleAfterIntervals, timeoutMs, nextCronMs } = schedule;
+  const { intervalMs, staleAfterIntervals, timeoutMs, nextCronWallMs } = schedule;
   if (state.resultAtMs === null || staleAfterIntervals === 0) return Number.POSITIVE_INFINITY;
-  if (nextCronMs === null) {
+  if (nextCronWallMs === null) {
     const longestMs = Math.max(intervalMs, currentIntervalMs(schedule, state));
     return state.resultAtMs + staleAfterIntervals * longestMs + timeoutMs;
   }
   let wallMs: number | null = now.wallMs - (now.nowMs - state.resultAtMs);
   for (let left = Math.min(cronTimesMax, staleAfterIntervals); left > 0 && wallMs !== null; left--) {
-    wallMs = nextCronMs(wallMs);
+    wallMs = nextCronWallMs(wallMs);
   }
   return toMonotonic(wallMs, now) + timeoutMs;
 }

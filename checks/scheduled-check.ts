@@ -171,7 +171,7 @@ export class ScheduledCheck {
   #scheduleExpiry(): void {
     const atMs = this.#expiresAtMs();
     // Usually the next run comes first. A timer is then needed only if that run must wait.
-    const runsBefore = this.#schedule.nextCronMs === null && (this.#loop?.nextStartMs ?? atMs) < atMs;
+    const runsBefore = this.#schedule.nextCronWallMs === null && (this.#loop?.nextStartMs ?? atMs) < atMs;
     this.#startExpiryTimer(runsBefore ? Number.POSITIVE_INFINITY : atMs - this.#host.clock.nowMs());
   }
 

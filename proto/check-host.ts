@@ -23,7 +23,7 @@ export class NetworkError extends Error {
 export interface CertificateFacts {
   readonly subject: string;
   /** Unix milliseconds. */
-  readonly validToMs: number;
+  readonly validToWallMs: number;
   /** True if it is an intermediate certificate, not the server's own. Default: false. */
   readonly isAuthority?: boolean;
 }
@@ -155,7 +155,7 @@ export interface FileFacts {
   readonly mode: number;
   readonly uid: number;
   readonly isFile: boolean;
-  readonly modifiedMs: number;
+  readonly modifiedWallMs: number;
 }
 
 export interface ProcessFacts {

@@ -37,7 +37,7 @@ export interface GossipMember {
   readonly checkHint?: CheckHint | undefined;
   readonly incarnation: number;
   /** When the member got this state, in Unix milliseconds. */
-  readonly sinceMs: number;
+  readonly sinceWallMs: number;
   /** Null for a client agent. */
   readonly server: ServerTags | null;
 }

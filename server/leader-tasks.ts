@@ -104,9 +104,9 @@ export class LeaderTasks {
   /** Null while this server knows no leader. */
   #leaderTerm: number | null = null;
   /** When this server lost the last leader, in Unix milliseconds; null when it has seen none since its start. */
-  #leaderLostMs: number | null = null;
+  #leaderLostWallMs: number | null = null;
   /** When it last had one before its start. */
-  readonly #savedLeaderMs: number;
+  readonly #savedLeaderWallMs: number;
 
   constructor(options: LeaderTasksOptions, limits: LeaderTasksLimits) {
     const { raftNode, fsm, identity, events } = options.consensus;
@@ -118,7 +118,7 @@ export class LeaderTasks {
       retention: limits.retention ?? {},
       initialManagement: limits.acl?.initialManagement ?? null,
       state: () => fsm.state,
-      elapsedMs: () => raftNode.elapsedMs,
+      clusterMs: () => raftNode.clusterMs,
       membership: () => raftNode.status().membership,
       raftStatus: () => raftNode.status(),
       transferLeadership: (to) => transferLeadership(raftNode, options.clock, to),
@@ -126,7 +126,7 @@ export class LeaderTasks {
       confirmLeader: () => raftNode.readBarrier('consistent'),
     };
     this.#options = options;
-    this.#savedLeaderMs = options.consensus.lastLeader.moment.wallMs;
+    this.#savedLeaderWallMs = options.consensus.lastLeader.moment.wallMs;
     this.#leader = leader;
     this.#livenessContext = {
       ...leader,
@@ -176,7 +176,7 @@ export class LeaderTasks {
   onSoftState({ leader, role, term }: SoftState): void {
     // A leader that could not even commit its election has not ended the time without one.
     const hasLed = this.#leaderTerm !== null && this.#leaderTerm === this.#leader.state().electedTerm;
-    if (hasLed && leader === null) this.#leaderLostMs = this.#options.clock.wallMs();
+    if (hasLed && leader === null) this.#leaderLostWallMs = this.#options.clock.wallMs();
     this.#leaderTerm = leader === null ? null : term;
     if (role === 'leader' && term === this.#leading?.term) return;
     this.stop();
@@ -203,7 +203,9 @@ export class LeaderTasks {
       await confirmLeader();
       if (signal.aborted) return;
       // After a restart, the saved time or the newest command is the last proof of a leader. 0 when there is none.
-      const lostMs = Math.round(this.#leaderLostMs ?? Math.max(this.#savedLeaderMs, state().events.timeMs));
+      const lostWallMs = Math.round(
+        this.#leaderLostWallMs ?? Math.max(this.#savedLeaderWallMs, state().events.wallMs),
+      );
       this.#liveness = new Liveness(this.#livenessContext, signal);
       this.targets = new TargetMonitor(this.#leader, signal);
       this.sessions = new SessionExpiry(this.#leader, signal);
@@ -212,7 +214,7 @@ export class LeaderTasks {
       notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));
       for (const task of tasks) void task(this.#leader, signal);
       const election = { kind: 'leader.elected', v: 1, node: this.#options.name, nodeId: id, term } as const;
-      await propose(lostMs > 0 ? { ...election, leaderlessSinceMs: lostMs } : election);
+      await propose(lostWallMs > 0 ? { ...election, leaderlessSinceWallMs: lostWallMs } : election);
     } catch (error) {
       if (!isExpected(error)) throw error;
       logger.debug(`leadership of term ${term} ended early: ${messageOf(error)}`);

@@ -402,7 +402,7 @@ export class Server {
         history.index.follow(clock, signal),
         lastLeader.follow(
           clock,
-          () => (raftNode.softState.leader === null ? null : raftNode.elapsedMs),
+          () => (raftNode.softState.leader === null ? null : raftNode.clusterMs),
           signal,
         ),
       ]);

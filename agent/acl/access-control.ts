@@ -20,7 +20,7 @@ interface Known {
   readonly access: Access;
   readonly endMs: number;
   /** When the token itself expires, in Unix milliseconds. */
-  readonly expiresMs: number;
+  readonly expiresWallMs: number;
 }
 
 export interface AccessControlPorts {
@@ -56,7 +56,12 @@ export class AccessControl {
     const key = hashSecret(secret);
     if (agentRecovery !== '' && key === hashSecret(agentRecovery)) return this.#recoveryAccess();
     const known = this.#known.get(key);
-    if (known !== undefined && !isServer && known.endMs > clock.nowMs() && known.expiresMs > clock.wallMs()) {
+    if (
+      known !== undefined &&
+      !isServer &&
+      known.endMs > clock.nowMs() &&
+      known.expiresWallMs > clock.wallMs()
+    ) {
       return known.access;
     }
     let asked = this.#asked.get(key);
@@ -82,8 +87,8 @@ export class AccessControl {
     try {
       const found = await rpc.call('acl.resolve', { secret });
       const access = this.#compile(found, known?.access);
-      const expiresMs = found.expiresMs ?? Number.POSITIVE_INFINITY;
-      this.#known.set(key, { access, endMs: clock.nowMs() + config.tokenTtlMs, expiresMs });
+      const expiresWallMs = found.expiresWallMs ?? Number.POSITIVE_INFINITY;
+      this.#known.set(key, { access, endMs: clock.nowMs() + config.tokenTtlMs, expiresWallMs });
       return access;
     } catch (error) {
       if (isExpected(error, 'TOKEN_UNKNOWN')) this.#known.delete(key);
@@ -91,7 +96,7 @@ export class AccessControl {
       if (!isExpected(error) || error.status !== 500) throw error;
       if (config.downPolicy === 'allow') return fullAccess;
       const isUsable =
-        config.downPolicy !== 'deny' && known !== undefined && known.expiresMs > clock.wallMs();
+        config.downPolicy !== 'deny' && known !== undefined && known.expiresWallMs > clock.wallMs();
       if (isUsable) return known.access;
       throw error;
     }

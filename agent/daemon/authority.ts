@@ -16,7 +16,7 @@ export interface InitFile {
   readonly datacenter: string;
   readonly joinSecrets: Readonly<Record<Role, string>>;
   /** Unix milliseconds. */
-  readonly expiresMs: number;
+  readonly expiresWallMs: number;
 }
 
 /** Enough for a cluster of five servers. */
@@ -57,13 +57,13 @@ export async function loadAuthority(
   };
 }
 
-function initialOf({ host, joinSecrets, expiresMs }: InitFile, ca: string): InitialEnrollment {
+function initialOf({ host, joinSecrets, expiresWallMs }: InitFile, ca: string): InitialEnrollment {
   const tokenFor = (role: Role, usesMax: number | null) => {
     return {
       secretHash: hashSecret(joinSecrets[role]),
       role,
       usesMax,
-      expiresMs,
+      expiresWallMs,
       description: 'rollcall init',
     };
   };

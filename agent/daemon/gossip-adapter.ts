@@ -86,7 +86,7 @@ export class DeferredGossipView implements GossipView {
 }
 
 function seen(member: Member, checkHint?: CheckHint): GossipMember {
-  const { name, tags, address, state, incarnation, sinceMs } = member;
+  const { name, tags, address, state, incarnation, sinceWallMs } = member;
   // A service manager may restart the agent before any probe has failed.
   const isExiting = tags.rc_exit !== undefined && isReachable(member);
   return {
@@ -102,7 +102,7 @@ function seen(member: Member, checkHint?: CheckHint): GossipMember {
     checkHint,
     incarnation,
     // Gossip has no time for a change of tags, so the exit counts as happening now.
-    sinceMs: isExiting ? Number.MAX_SAFE_INTEGER : sinceMs,
+    sinceWallMs: isExiting ? Number.MAX_SAFE_INTEGER : sinceWallMs,
     server: serverAddressFromTags(member),
   };
 }

@@ -42,10 +42,14 @@ export async function openOwnCertificate(
   const validity = await readFile(certFile, 'utf8')
     .then(validityOf)
     .catch(() => null);
-  if (validity !== null && config.server && (Date.now() < validity.fromMs || validity.untilMs <= Date.now()))
+  if (
+    validity !== null &&
+    config.server &&
+    (Date.now() < validity.fromWallMs || validity.untilWallMs <= Date.now())
+  )
     await store(await sign());
-  else if (validity !== null && validity.untilMs <= Date.now()) {
-    const [end, now] = [validity.untilMs, Date.now()].map((ms) => new Date(ms).toISOString());
+  else if (validity !== null && validity.untilWallMs <= Date.now()) {
+    const [end, now] = [validity.untilWallMs, Date.now()].map((ms) => new Date(ms).toISOString());
     const text = `the certificate of this host expired at ${end}, and its clock says ${now}: if the clock is right, ${enrollAgain({ role: 'client' })}`;
     throw new ExpectedError('BAD_REQUEST', text);
   }

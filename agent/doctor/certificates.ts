@@ -60,7 +60,7 @@ function parseAll(pem: string): X509Certificate[] {
 /** The agent renews it after a third of its lifetime. */
 function renewal(path: string, certificate: X509Certificate): Result {
   const period = validityOf(certificate.toString());
-  if (period.fromMs > Date.now()) return validity(path, certificate);
+  if (period.fromWallMs > Date.now()) return validity(path, certificate);
   if (usedPart(period, Date.now()) < 1 / 2)
     return passing(`${path} is valid until ${certificate.validTo}, and is renewed automatically.`);
   const advice = 'The agent must run and reach a server. Its check _agent_certificate has the reason.';

@@ -94,7 +94,7 @@ export async function askToRejoin(
 async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Promise<Admission | Lockout> {
   const options = { ...verifying(host), cert: host.cert, key: host.key, signal };
   try {
-    return await withServer(address, options, async (stream, { nowMs }) => {
+    return await withServer(address, options, async (stream, { nowWallMs }) => {
       sendMessage(stream, {
         rejoin: true,
         clusterId: host.clusterId,
@@ -102,7 +102,7 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
       } satisfies RejoinRequest);
       const answer = (await readMessage(stream)) as RejoinAnswer | undefined;
       if (answer?.outcome === 'admitted') return answer;
-      return explainRefusal(answer, address, nowMs, host);
+      return explainRefusal(answer, address, nowWallMs, host);
     });
   } catch (error) {
     const unreachable = lockout('unreachable', `${address} (${reasonOf(error)})`, '');
@@ -119,7 +119,7 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
         `Set datacenter to ${greeting.datacenter}, and restart the agent.`,
       );
     }
-    return clockProblem(address, greeting.nowMs) ?? unreachable;
+    return clockProblem(address, greeting.nowWallMs) ?? unreachable;
   }
 }
 
@@ -127,7 +127,7 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
 function explainRefusal(
   answer: Exclude<RejoinAnswer, Admission> | undefined,
   address: string,
-  serverMs: number,
+  serverWallMs: number,
   host: EnrolledHost,
 ): Lockout {
   const addAgain = `To add this host again, ${enrollAgain(host)}, then restart the agent.`;
@@ -144,7 +144,7 @@ function explainRefusal(
     }
     case 'invalidCertificate':
       return (
-        clockProblem(address, serverMs) ??
+        clockProblem(address, serverWallMs) ??
         ownCertificateProblem(host) ??
         lockout('certificate', `The server at ${address} refuses the certificate of this host.`, addAgain)
       );
@@ -181,29 +181,29 @@ function noServerAnswers(lockouts: readonly Lockout[], host: EnrolledHost): Lock
   );
 }
 
-function clockProblem(address: string, serverMs: number): Lockout | null {
-  if (Math.abs(Date.now() - serverMs) < clockDifferenceMsMax) return null;
+function clockProblem(address: string, serverWallMs: number): Lockout | null {
+  if (Math.abs(Date.now() - serverWallMs) < clockDifferenceMsMax) return null;
   return lockout(
     'clock',
-    `The clock of this host says ${timeText(Date.now())}, and that of the server at ${address} says ${timeText(serverMs)}, so their certificates are not valid for each other.`,
+    `The clock of this host says ${timeText(Date.now())}, and that of the server at ${address} says ${timeText(serverWallMs)}, so their certificates are not valid for each other.`,
     'Correct the wrong clock with `timedatectl set-ntp true`.',
   );
 }
 
 /** What this host can tell without a server. */
 function ownCertificateProblem(host: EnrolledHost): Lockout | null {
-  const { fromMs, untilMs } = validityOf(host.cert);
+  const { fromWallMs, untilWallMs } = validityOf(host.cert);
   const now = timeText(Date.now());
-  if (Date.now() < fromMs) {
-    const message = `The clock of this host says ${now}, but its certificate is valid only from ${timeText(fromMs)}.`;
+  if (Date.now() < fromWallMs) {
+    const message = `The clock of this host says ${now}, but its certificate is valid only from ${timeText(fromWallMs)}.`;
     return lockout('clock', message, 'Correct the clock with `timedatectl set-ntp true`.');
   }
-  if (Date.now() < untilMs) return null;
+  if (Date.now() < untilWallMs) return null;
   const repair =
     host.role === 'server'
       ? 'restart the agent, which then signs a new certificate'
       : `${enrollAgain(host)}, then restart the agent`;
-  const message = `The certificate of this host expired at ${timeText(untilMs)}, and its clock says ${now}.`;
+  const message = `The certificate of this host expired at ${timeText(untilWallMs)}, and its clock says ${now}.`;
   return lockout('certificate', message, `If the clock is right, ${repair}.`);
 }
 

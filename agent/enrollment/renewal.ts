@@ -16,8 +16,8 @@ export const backdateMs = 24 * 3_600_000;
 
 /** Unix milliseconds. */
 export interface Validity {
-  readonly fromMs: number;
-  readonly untilMs: number;
+  readonly fromWallMs: number;
+  readonly untilWallMs: number;
 }
 
 /** The certificate of the CA, and the certificate and the private key of this host, as PEM. */
@@ -54,7 +54,7 @@ const firstRetryMs = 3_000;
 
 export function validityOf(pem: string): Validity {
   const { validFrom, validTo } = new X509Certificate(pem);
-  return { fromMs: Date.parse(validFrom), untilMs: Date.parse(validTo) };
+  return { fromWallMs: Date.parse(validFrom), untilWallMs: Date.parse(validTo) };
 }
 
 /** The node that a certificate from enrollment is for. */
@@ -63,14 +63,14 @@ export function nodeOf(pem: string): string {
 }
 
 /** 0 when it is signed, 1 at its end. */
-export function usedPart({ fromMs, untilMs }: Validity, nowMs: number): number {
-  const signedMs = fromMs + backdateMs;
-  return nowMs >= untilMs ? 1 : (nowMs - signedMs) / (untilMs - signedMs);
+export function usedPart({ fromWallMs, untilWallMs }: Validity, nowWallMs: number): number {
+  const signedWallMs = fromWallMs + backdateMs;
+  return nowWallMs >= untilWallMs ? 1 : (nowWallMs - signedWallMs) / (untilWallMs - signedWallMs);
 }
 
 /** A certificate that is not valid yet was signed by a clock that was ahead. */
-export function isDue(validity: Validity, nowMs: number): boolean {
-  return nowMs < validity.fromMs || usedPart(validity, nowMs) >= 1 / 3;
+export function isDue(validity: Validity, nowWallMs: number): boolean {
+  return nowWallMs < validity.fromWallMs || usedPart(validity, nowWallMs) >= 1 / 3;
 }
 
 /** Runs until the signal aborts. */
@@ -83,8 +83,8 @@ export async function keepRenewed(ports: RenewalPorts, signal: AbortSignal): Pro
     failures = reason === null ? 0 : failures + 1;
     if (reason === null) ports.report(null);
     else if (failures >= failuresUntilReport) reportFailure(ports, reason, failures === failuresUntilReport);
-    const { fromMs, untilMs } = certificate.validity();
-    const intervalMs = Math.min(intervalMsMax, Math.max(250, (untilMs - fromMs - backdateMs) / 30));
+    const { fromWallMs, untilWallMs } = certificate.validity();
+    const intervalMs = Math.min(intervalMsMax, Math.max(250, (untilWallMs - fromWallMs - backdateMs) / 30));
     await sleep(clock, failures === 1 ? Math.min(firstRetryMs, intervalMs) : intervalMs, signal);
   }
 }
@@ -93,14 +93,16 @@ export async function keepRenewed(ports: RenewalPorts, signal: AbortSignal): Pro
 async function renew({ clock, logger, certificate, askServer }: RenewalPorts): Promise<string | null> {
   try {
     const next = await (certificate.sign ?? askServer)();
-    const { fromMs, untilMs } = validityOf(next);
+    const { fromWallMs, untilWallMs } = validityOf(next);
     const before = certificate.validity();
-    if (untilMs === before.untilMs && fromMs >= before.fromMs) return 'the CA expires at that time';
-    const isOld = isDue({ fromMs, untilMs }, clock.wallMs());
+    if (untilWallMs === before.untilWallMs && fromWallMs >= before.fromWallMs)
+      return 'the CA expires at that time';
+    const isOld = isDue({ fromWallMs, untilWallMs }, clock.wallMs());
     // The servers judge it by their own clocks, so it is of use even if it seems old here.
-    if (fromMs <= clock.wallMs() && (!isOld || untilMs > before.untilMs)) await certificate.install(next);
+    if (fromWallMs <= clock.wallMs() && (!isOld || untilWallMs > before.untilWallMs))
+      await certificate.install(next);
     if (isOld) return 'the clocks of this host and of its server differ, see `rollcall doctor`';
-    logger.info(`renewed the certificate of this host until ${new Date(untilMs).toISOString()}`);
+    logger.info(`renewed the certificate of this host until ${new Date(untilWallMs).toISOString()}`);
     return null;
   } catch (error) {
     return messageOf(error);
@@ -114,7 +116,7 @@ function reportFailure(
 ): void {
   const validity = certificate.validity();
   const used = usedPart(validity, clock.wallMs());
-  const end = new Date(validity.untilMs).toISOString();
+  const end = new Date(validity.untilWallMs).toISOString();
   const advice =
     used >= 1 && certificate.sign === null
       ? ` If the clock is right, ${enrollAgain({ role: 'client' })}.`

@@ -71,7 +71,7 @@ export class CheckEventSender {
     }
   }
 
-  #send({ check, serviceName, from, to, output, cause, observedAtMs }: StatusTransition): void {
+  #send({ check, serviceName, from, to, output, cause, observedAtWallMs }: StatusTransition): void {
     const payload = encodeCheckEvent({
       node: this.#ports.node,
       service: check.serviceId,
@@ -81,7 +81,7 @@ export class CheckEventSender {
       to,
       cause,
       output,
-      observedAtMs,
+      observedAtWallMs,
       omitted: this.#omittedSinceEvent,
     });
     if (payload === undefined) {

@@ -20,7 +20,7 @@ export interface CheckEvent {
   readonly cause: StatusCause;
   readonly output: string;
   /** Unix milliseconds. */
-  readonly observedAtMs: number;
+  readonly observedAtWallMs: number;
   /** Changes that this agent omitted since its last event. */
   readonly omitted: number;
 }
@@ -44,7 +44,7 @@ export function encodeCheckEvent(event: CheckEvent): Uint8Array | undefined {
     From: event.from,
     To: event.to,
     Cause: event.cause,
-    At: Math.round(event.observedAtMs),
+    At: Math.round(event.observedAtWallMs),
     ...(event.omitted === 0 ? {} : { Omitted: event.omitted }),
   };
   const bytesMax = payloadBytesMax - jsonBytes({ ...body, Output: '' });
@@ -78,7 +78,7 @@ export function decodeCheckEvent(payload: Uint8Array): CheckEvent | undefined {
     to: To,
     cause: Cause,
     output: Output,
-    observedAtMs: At,
+    observedAtWallMs: At,
     omitted: Omitted,
   };
 }

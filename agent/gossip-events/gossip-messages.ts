@@ -25,7 +25,7 @@ export interface ObservedAddress {
   readonly address: string;
   /** The last member that reported it, and when in Unix milliseconds. */
   readonly by: string;
-  readonly atMs: number;
+  readonly atWallMs: number;
 }
 
 export interface GossipThreadMessagesPorts {
@@ -135,13 +135,19 @@ export class GossipThreadMessages {
         `${by} receives gossip of this agent from ${address}, which is not the advertised address: this host is behind NAT, or advertise_addr is wrong`,
       );
     }
-    this.#observedAddresses.set(address, { address, by, atMs: clock.wallMs() });
+    this.#observedAddresses.set(address, { address, by, atWallMs: clock.wallMs() });
     const [oldest] = this.#observedAddresses.keys();
     if (this.#observedAddresses.size > observedAddressesMax) this.#observedAddresses.delete(oldest!);
   }
 
   #record(event: EventDraft['event'], output: string, evidence: EventDraft['evidence']): void {
-    this.#ports.record({ kind: 'event', observedAtMs: this.#ports.clock.wallMs(), event, output, evidence });
+    this.#ports.record({
+      kind: 'event',
+      observedAtWallMs: this.#ports.clock.wallMs(),
+      event,
+      output,
+      evidence,
+    });
   }
 }
 

@@ -83,7 +83,7 @@ function fromCheckEvent(payload: Uint8Array): Decoded | undefined {
   const event = decodeCheckEvent(payload);
   if (event === undefined) return undefined;
   const draft = draftEvent({
-    ObservedAt: new Date(event.observedAtMs).toISOString(),
+    ObservedAt: new Date(event.observedAtWallMs).toISOString(),
     Kind: 'check.changed',
     Node: event.node,
     Service: event.service,

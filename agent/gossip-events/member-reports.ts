@@ -51,8 +51,8 @@ export function answerMembers(
   const known = names.map((name) => {
     const member = membership.member(name);
     if (member === undefined) return null;
-    const { tags, state, incarnation, sinceMs } = member;
-    return { id: tags.id ?? '', state, incarnation, agoMs: Math.max(0, Math.round(wallMs - sinceMs)) };
+    const { tags, state, incarnation, sinceWallMs } = member;
+    return { id: tags.id ?? '', state, incarnation, agoMs: Math.max(0, Math.round(wallMs - sinceWallMs)) };
   });
   return Buffer.from(JSON.stringify(known), 'utf8');
 }

@@ -15,7 +15,7 @@ export interface Member {
   readonly state: MemberState;
   readonly incarnation: number;
   /** When the state last changed: Unix milliseconds of this agent's clock. */
-  readonly sinceMs: number;
+  readonly sinceWallMs: number;
   /** memberlist's Vsn vector: protocol min, max, cur, delegate min, max, cur. */
   readonly vsn: readonly number[];
 }

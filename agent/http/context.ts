@@ -28,7 +28,7 @@ export interface AgentFacts {
   readonly server: boolean;
   readonly nodeMeta: Readonly<Record<string, string>>;
   /** Unix milliseconds. */
-  readonly startedAtMs: number;
+  readonly startedAtWallMs: number;
 }
 
 export interface HttpContext {

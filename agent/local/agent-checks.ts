@@ -21,7 +21,7 @@ const recoveries = {
 const outputLengthMax = 4_096;
 
 type AgentCheckName = keyof typeof recoveries;
-type LastReport = Pick<LocalCheck, 'output' | 'changedAtMs' | 'resultAtMs'>;
+type LastReport = Pick<LocalCheck, 'output' | 'changedAtWallMs' | 'resultAtWallMs'>;
 
 export class AgentChecks {
   readonly #clock: Clock;
@@ -44,9 +44,13 @@ export class AgentChecks {
     if (problem === null && before === undefined) return;
     const status = problem === null ? 'passing' : severity;
     const output = (problem ?? recovery.output).slice(0, outputLengthMax);
-    const nowMs = this.#clock.wallMs();
+    const nowWallMs = this.#clock.wallMs();
     const isSame = before !== undefined && this.#state.check(id)?.status === status;
-    this.#reports.set(id, { output, resultAtMs: nowMs, changedAtMs: isSame ? before.changedAtMs : nowMs });
+    this.#reports.set(id, {
+      output,
+      resultAtWallMs: nowWallMs,
+      changedAtWallMs: isSame ? before.changedAtWallMs : nowWallMs,
+    });
     // Only a change of status is also sent by gossip. But `pending` must not replace a status that the leader has written.
     const isShared = check.writers.length > 1;
     this.#state.putCheck(isShared ? builtInRow(check, status, output) : builtInRow(check, 'pending', ''));

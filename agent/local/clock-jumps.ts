@@ -37,7 +37,7 @@ export function reportClockJumps(
     logger.warn(output);
     record({
       kind: 'event',
-      observedAtMs: clock.wallMs(),
+      observedAtWallMs: clock.wallMs(),
       event: 'agent.clock_jumped',
       output,
       evidence: { JumpMs: jumpMs },

@@ -65,7 +65,7 @@ export class LocalRuntime {
   readonly state: LocalState;
   readonly services: LocalServices;
   /** When an earlier run last saved its state, in Unix milliseconds; 0 if none did. */
-  readonly lastRanMs: number;
+  readonly lastRanWallMs: number;
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
   readonly #states: StoredValue<readonly SavedCheck[]>;
@@ -84,7 +84,7 @@ export class LocalRuntime {
     this.#clock = clock;
     this.#rows = rows;
     this.#savedMs = store.value('saved-at');
-    this.lastRanMs = this.#savedMs.read() ?? rows.read()?.savedMs ?? 0;
+    this.lastRanWallMs = this.#savedMs.read() ?? rows.read()?.savedWallMs ?? 0;
     this.#logger = logger;
     this.#refused = store.value('refused-records');
     this.#states = store.value<readonly SavedCheck[]>('checks');
@@ -207,7 +207,7 @@ export class LocalRuntime {
     await this.store.close();
   }
 
-  /** Stores that the agent runs now; the next start has it as `lastRanMs`. */
+  /** Stores that the agent runs now; the next start has it as `lastRanWallMs`. */
   saveTime(): void {
     this.#savedMs.write(this.#clock.wallMs());
   }

@@ -26,7 +26,7 @@ export interface PersistedRows {
   readonly journalId?: string;
   readonly revision?: number;
   /** Unix milliseconds; only in the files of older versions. */
-  readonly savedMs?: number;
+  readonly savedWallMs?: number;
 }
 
 export type StatusCause = 'check' | 'ttl' | 'stale' | 'operator';
@@ -40,7 +40,7 @@ export interface StatusTransition {
   readonly output: string;
   readonly cause: StatusCause;
   /** Unix milliseconds. */
-  readonly observedAtMs: number;
+  readonly observedAtWallMs: number;
 }
 
 /** `check` is undefined when it was removed. */
@@ -140,8 +140,8 @@ export class LocalState {
       cause,
       ...restart,
     });
-    const observedAtMs = this.#ports.wallMs();
-    const change = { check, serviceName, from: before.status, to: status, output, cause, observedAtMs };
+    const observedAtWallMs = this.#ports.wallMs();
+    const change = { check, serviceName, from: before.status, to: status, output, cause, observedAtWallMs };
     for (const listener of this.#statusListeners) listener(change);
     this.#notifyCheckListeners(id);
   }
@@ -181,8 +181,8 @@ export class LocalState {
   }
 
   #record(draft: WithoutTime<JournalDraft>): void {
-    this.#ports.record(withKeys(draft, { observedAtMs: this.#ports.wallMs() }));
+    this.#ports.record(withKeys(draft, { observedAtWallMs: this.#ports.wallMs() }));
   }
 }
 
-type WithoutTime<Draft> = Draft extends unknown ? Omit<Draft, 'observedAtMs'> : never;
+type WithoutTime<Draft> = Draft extends unknown ? Omit<Draft, 'observedAtWallMs'> : never;

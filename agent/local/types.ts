@@ -9,9 +9,9 @@ export interface LocalCheck extends OwnCheck {
   readonly serviceName: string;
   readonly serviceTags: readonly string[];
   /** Unix milliseconds of the last status change; 0 for a check that does not run, such as maintenance. */
-  readonly changedAtMs: number;
+  readonly changedAtWallMs: number;
   /** Unix milliseconds of the newest result; 0 if there is none. */
-  readonly resultAtMs: number;
+  readonly resultAtWallMs: number;
   /** Of the newest run; null before the first. */
   readonly durationMs: number | null;
   /** The newest result is from before the agent's start. */

@@ -73,14 +73,14 @@ export class ValueHistory {
 
   /** The time of the runs comes first, with the name `''`. */
   of(check: string): ValueSeries[] {
-    const nowMs = this.#clock.wallMs();
+    const nowWallMs = this.#clock.wallMs();
     return [...this.#values.values()]
       .reverse()
       .filter((value) => value.check === check)
       .map(({ name, latest, rings }) => ({
         name,
         ...latest,
-        periods: rings.map((ring) => ({ stepMs: ring.stepMs, points: ring.points(nowMs) })),
+        periods: rings.map((ring) => ({ stepMs: ring.stepMs, points: ring.points(nowWallMs) })),
       }));
   }
 }
@@ -122,8 +122,8 @@ class Ring {
   }
 
   /** Oldest first, without the steps that have no value. */
-  points(nowMs: number): Array<readonly [atMs: number, low: number, mean: number, high: number]> {
-    const now = Math.floor(nowMs / this.stepMs);
+  points(nowWallMs: number): Array<readonly [atWallMs: number, low: number, mean: number, high: number]> {
+    const now = Math.floor(nowWallMs / this.stepMs);
     const points: Array<readonly [number, number, number, number]> = [];
     for (let step = Math.max(0, now - this.#steps + 1); step <= Math.min(now, this.#newest); step++) {
       if (step <= this.#newest - this.#steps) continue;

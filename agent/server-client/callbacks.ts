@@ -91,13 +91,13 @@ function checkOutputs(
   checks: readonly string[],
 ): RpcCalls['agent.output']['answer'] {
   const wanted = new Set(checks);
-  const outputs: Record<string, { output: string; atMs: number }> = {};
+  const outputs: Record<string, { output: string; atWallMs: number }> = {};
   let bytes = 0;
-  for (const { id, output, resultAtMs } of local.checks()) {
-    if (!wanted.has(id) || resultAtMs === 0) continue;
+  for (const { id, output, resultAtWallMs } of local.checks()) {
+    if (!wanted.has(id) || resultAtWallMs === 0) continue;
     bytes += Buffer.byteLength(output);
     if (bytes > outputBytesMax) break;
-    outputs[id] = { output, atMs: resultAtMs };
+    outputs[id] = { output, atWallMs: resultAtWallMs };
   }
   return { outputs };
 }

@@ -110,7 +110,7 @@ export class NodeIdCheck {
     if (!isVerified && !isServer) return { holder };
     if (this.#confirmed || isOlder(own, claim, sameStartMs[isServer ? 'server' : 'client'])) {
       // The network may have held back a claim of the previous process on this host.
-      const isFromBeforeStart = claim.atMs < own.atMs - own.runningMs;
+      const isFromBeforeStart = claim.atWallMs < own.atWallMs - own.runningMs;
       if (isFromBeforeStart) return { holder };
       // The other agent asks several servers, and each of them asks this one.
       if (isVerified && claim.instance !== this.#lastCopy) this.#ports.onCopy(claim);
@@ -220,7 +220,7 @@ export class NodeIdCheck {
   #claim(): NodeIdClaim {
     const { clock, nodeId, node, address } = this.#ports;
     const runningMs = clock.nowMs() - this.#startedMs;
-    return { nodeId, node, address, instance: this.#instance, runningMs, atMs: clock.wallMs() };
+    return { nodeId, node, address, instance: this.#instance, runningMs, atWallMs: clock.wallMs() };
   }
 
   #askIn(delayMs: number): void {

@@ -33,7 +33,7 @@ export interface OwnAbsencesOptions {
   readonly nodeId: string;
   readonly stored: Pick<StoredValue<LastRun>, 'read' | 'write'>;
   /** Unix milliseconds at which the previous run is known to have run: at most 15 s before a crash, if its disk worked. */
-  readonly lastRanMs: number;
+  readonly lastRanWallMs: number;
   /** Milliseconds since the start of this agent. */
   readonly runningMs: number;
 }
@@ -52,13 +52,13 @@ export class OwnAbsences {
   #timer: Timer | undefined;
 
   constructor(options: OwnAbsencesOptions) {
-    const { clock, node, nodeId, stored, lastRanMs, runningMs } = options;
+    const { clock, node, nodeId, stored, lastRanWallMs, runningMs } = options;
     this.#options = options;
     this.#offsetMs = clock.wallMs() - clock.nowMs();
     const last = stored.read();
     // Otherwise the host was renamed, or the data directory is a copy.
     const isOwn = last?.node === node && last.nodeId === nodeId;
-    this.#unsent = isOwn ? absencesOf(last, lastRanMs, clock.wallMs() - runningMs) : [];
+    this.#unsent = isOwn ? absencesOf(last, lastRanWallMs, clock.wallMs() - runningMs) : [];
     this.#save();
     this.#sendLater();
   }
@@ -107,12 +107,12 @@ export class OwnAbsences {
   }
 }
 
-function absencesOf({ savedMs, exit, unsent }: LastRun, lastRanMs: number, startedMs: number): Absence[] {
+function absencesOf({ savedMs, exit, unsent }: LastRun, lastRanWallMs: number, startedMs: number): Absence[] {
   // The clock may have been set back.
   const absences = unsent.filter(({ untilMs }) => untilMs <= startedMs);
   // The last write does not date a crash: the disk may have been full, or restored from a backup.
   const { state, fromMs }: Exit = exit ?? { state: 'failed', fromMs: startedMs };
-  const longestMs = startedMs - (exit?.fromMs ?? Math.max(savedMs, lastRanMs));
+  const longestMs = startedMs - (exit?.fromMs ?? Math.max(savedMs, lastRanWallMs));
   if (longestMs >= absenceMsMin[state]) absences.push({ state, fromMs, untilMs: startedMs });
   return absences.slice(-unsentMax);
 }

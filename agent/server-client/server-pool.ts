@@ -63,7 +63,7 @@ export interface PoolStatus {
   readonly known: readonly KnownServer[];
   readonly used: KnownServer | null;
   /** Unix milliseconds; null while connected. */
-  readonly disconnectedSinceMs: number | null;
+  readonly disconnectedSinceWallMs: number | null;
   /** Error of the last failed attempt; '' after a connection. */
   readonly lastFailure: string;
 }
@@ -91,7 +91,7 @@ export class ServerPool implements Rpc {
   /** Runs for one pending call at a time. */
   #slowCall: Timer | undefined;
   #snapshotStreams = 0;
-  #disconnectedSinceMs: number | null;
+  #disconnectedSinceWallMs: number | null;
   #lastFailure = '';
   #lostId = '';
   /** Servers in gossip at its last change. */
@@ -102,7 +102,7 @@ export class ServerPool implements Rpc {
     setMaxListeners(0, this.#abort.signal);
     this.#ports = ports;
     this.#reachableCount = ports.servers().length;
-    this.#disconnectedSinceMs = ports.clock.wallMs();
+    this.#disconnectedSinceWallMs = ports.clock.wallMs();
     const isOther = ({ name }: KnownServer) => name !== this.#current?.server.name;
     this.#change = new ServerChange({
       clock: ports.clock,
@@ -177,7 +177,7 @@ export class ServerPool implements Rpc {
     return {
       known: this.#candidates(),
       used: this.#current?.server ?? null,
-      disconnectedSinceMs: this.#disconnectedSinceMs,
+      disconnectedSinceWallMs: this.#disconnectedSinceWallMs,
       lastFailure: this.#current === undefined ? this.#lastFailure : '',
     };
   }
@@ -347,7 +347,7 @@ export class ServerPool implements Rpc {
     const current = { server: { nodeId, name: node, address: server.address }, connection, isReachable };
     this.#current = current;
     this.#failedRounds = 0;
-    this.#disconnectedSinceMs = null;
+    this.#disconnectedSinceWallMs = null;
     this.#lastFailure = '';
     connection.onUnusable(() => this.#onLost(current));
     this.#rebalanceLater();
@@ -363,7 +363,7 @@ export class ServerPool implements Rpc {
     if (this.#current !== current) return;
     this.#current = undefined;
     this.#lostId = current.connection.peer.nodeId;
-    this.#disconnectedSinceMs = this.#ports.clock.wallMs();
+    this.#disconnectedSinceWallMs = this.#ports.clock.wallMs();
     this.#retryLater();
   }
 

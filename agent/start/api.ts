@@ -86,7 +86,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
       version: programVersion,
       server: server !== null,
       nodeMeta: config.nodeMeta,
-      startedAtMs: clock.wallMs(),
+      startedAtWallMs: clock.wallMs(),
     },
     config: () => current.config,
     secrets: context.secrets.current,

@@ -90,7 +90,7 @@ export async function startCluster(
   const lastRun = local.store.value<LastRun>('last-run');
   const exit = lastRun.read()?.exit;
   const leftMs = exit?.state === 'left' ? exit.fromMs : undefined;
-  const uptime = new Uptime(clock, local.store.value('uptime'), local.lastRanMs, leftMs);
+  const uptime = new Uptime(clock, local.store.value('uptime'), local.lastRanWallMs, leftMs);
   running.onStop(() => uptime.stop());
   const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, {
     token,

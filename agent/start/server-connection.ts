@@ -65,7 +65,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
     node: nodeName,
     nodeId: identity.nodeId,
     stored: parts.lastRun,
-    lastRanMs: local.lastRanMs,
+    lastRanWallMs: local.lastRanWallMs,
     runningMs: parts.uptime.runningMs(),
   });
   running.onStop(() => ownAbsences.stop('failed'));

@@ -56,7 +56,7 @@ export interface AntiEntropyPorts {
 
 export interface SyncStatus {
   /** Unix milliseconds of the last successful comparison; null before the first. */
-  readonly comparedAtMs: number | null;
+  readonly comparedAtWallMs: number | null;
   /** Consecutive failed attempts. */
   readonly failures: number;
   readonly lastFailure: string;
@@ -74,7 +74,7 @@ export class AntiEntropy {
   #working: Promise<void> | undefined;
   #failures = 0;
   #lastFailure = '';
-  #comparedAtMs: number | null = null;
+  #comparedAtWallMs: number | null = null;
   /** The servers have delayed a request since the journal was last empty. */
   #isThrottled = false;
   /** The revision before the next records, while the catalog lacks it. */
@@ -114,7 +114,7 @@ export class AntiEntropy {
 
   status(): SyncStatus {
     return {
-      comparedAtMs: this.#comparedAtMs,
+      comparedAtWallMs: this.#comparedAtWallMs,
       failures: this.#failures,
       lastFailure: this.#lastFailure,
     };
@@ -224,7 +224,7 @@ export class AntiEntropy {
       const digest = hashRows(identity, state.ownServices(), state.ownChecks());
       const { same } = await rpc.call('journal.digest', { identity, journalId, revision, digest });
       if (same) {
-        this.#comparedAtMs = clock.wallMs();
+        this.#comparedAtWallMs = clock.wallMs();
         this.#differences = 0;
       }
       // Newer records are sent first, because services and checks are already ahead of this revision.
@@ -273,7 +273,7 @@ export class AntiEntropy {
           return sendShort();
         }));
     this.#wasTooLarge = false;
-    this.#comparedAtMs = clock.wallMs();
+    this.#comparedAtWallMs = clock.wallMs();
     if (repairs > 0) logger.info(`anti-entropy: corrected ${repairs} catalog entries of this node`);
     return held;
   }

@@ -60,13 +60,13 @@ export class BatchSender {
         const record = records[at];
         if (record === undefined || record.kind === 'lost') throw error;
         refused.push({ record, reason: error.message });
-        const { revision, observedAtMs } = record;
-        records[at] = { kind: 'lost', revision, observedAtMs, count: 1, sinceMs: observedAtMs };
+        const { revision, observedAtWallMs } = record;
+        records[at] = { kind: 'lost', revision, observedAtWallMs, count: 1, sinceWallMs: observedAtWallMs };
       }
     }
   }
 
-  /** See `sentAtMs` of `journal.deliver`. */
+  /** See `sentAtWallMs` of `journal.deliver`. */
   async #deliver(journalId: string, records: readonly JournalRecord[]): Promise<number> {
     const { clock, rpc, identity, journal } = this.#options;
     for (let attempt = 1; ; attempt++) {
@@ -74,7 +74,7 @@ export class BatchSender {
         identity,
         journalId,
         records: records.map((record) => withKeys(record, { ageMs: journal.ageMs(record) })),
-        ...(attempt <= timedAttemptsMax && { sentAtMs: clock.wallMs() + this.#offsetMs }),
+        ...(attempt <= timedAttemptsMax && { sentAtWallMs: clock.wallMs() + this.#offsetMs }),
       });
       if (lateMs === undefined) return revision;
       this.#offsetMs += lateMs;

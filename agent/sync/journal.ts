@@ -135,10 +135,10 @@ export class Journal {
   }
 
   /** Age in milliseconds. For a record of an earlier process it depends on the wall clock. */
-  ageMs({ revision, observedAtMs }: JournalRecord): number {
+  ageMs({ revision, observedAtWallMs }: JournalRecord): number {
     const { clock } = this.#ports;
     const madeMs = this.#madeMs.get(revision);
-    return Math.max(0, madeMs === undefined ? clock.wallMs() - observedAtMs : clock.nowMs() - madeMs);
+    return Math.max(0, madeMs === undefined ? clock.wallMs() - observedAtWallMs : clock.nowMs() - madeMs);
   }
 
   /**
@@ -243,13 +243,13 @@ export class Journal {
   async #beginAfter(damage: LogCorruption): Promise<void> {
     const { waiting, head } = this.#state;
     await this.#log.setAside();
-    const nowMs = this.#ports.clock.wallMs();
+    const nowWallMs = this.#ports.clock.wallMs();
     const lost: DroppedRecords = {
       kind: 'lost',
       revision: 1,
-      observedAtMs: nowMs,
+      observedAtWallMs: nowWallMs,
       count: waiting.length + (head.lost?.count ?? 0) + damage.to - damage.from + 1,
-      sinceMs: head.lost?.sinceMs ?? waiting[0]?.record.observedAtMs ?? nowMs,
+      sinceWallMs: head.lost?.sinceWallMs ?? waiting[0]?.record.observedAtWallMs ?? nowWallMs,
     };
     await this.#begin([lost]);
   }
@@ -269,9 +269,9 @@ export class Journal {
       encodeDropped({
         kind: 'lost',
         revision: dropped.at(-1)!.record.revision,
-        observedAtMs: this.#ports.clock.wallMs(),
+        observedAtWallMs: this.#ports.clock.wallMs(),
         count: count + (head.lost?.count ?? 0),
-        sinceMs: head.lost?.sinceMs ?? dropped[0]!.record.observedAtMs,
+        sinceWallMs: head.lost?.sinceWallMs ?? dropped[0]!.record.observedAtWallMs,
       }),
     ]);
     this.#trim();

@@ -55,8 +55,8 @@ async function memory(): ReturnType<HostFacts['memory']> {
 async function file(path: string): Promise<FileFacts> {
   const real = await realpath(path);
   const stats = await stat(real);
-  const { uid, mtimeMs: modifiedMs } = stats;
-  return { path: real, mode: stats.mode & 0o7777, uid, isFile: stats.isFile(), modifiedMs };
+  const { uid, mtimeMs: modifiedWallMs } = stats;
+  return { path: real, mode: stats.mode & 0o7777, uid, isFile: stats.isFile(), modifiedWallMs };
 }
 
 async function sha256(path: string): Promise<string> {

@@ -18,7 +18,7 @@ export function fileAgeCheck(facts: Pick<HostFacts, 'file'>, clock: Clock): Chec
         const file = await orNullAfter(clock, timeoutMs, facts.file(path));
         if (file === null)
           return critical(`File ${path}: the file system did not respond within ${timeoutMs} ms`);
-        const ageSeconds = (clock.wallMs() - file.modifiedMs) / 1_000;
+        const ageSeconds = (clock.wallMs() - file.modifiedWallMs) / 1_000;
         const thresholds = { warning: toSeconds(warningMs), critical: toSeconds(criticalMs) };
         const metrics = [metric('age', ageSeconds, 's', thresholds)];
         if (ageSeconds >= -clockDifferenceMsMax / 1_000) {

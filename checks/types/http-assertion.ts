@@ -189,7 +189,7 @@ function certificateFailures(
   if (!needsCertificate(assertion)) return [];
   const { certificateWarningDays, certificateCriticalDays } = assertion;
   if (certificate === null) return [failure('there is no certificate')];
-  const days = (certificate.validToMs - wallMs) / dayMs;
+  const days = (certificate.validToWallMs - wallMs) / dayMs;
   const owner = certificate.isAuthority ? ` of the authority ${certificate.subject}` : '';
   const text = `the certificate${owner} is valid for ${Math.floor(days)} more days`;
   if (certificateCriticalDays !== null && days <= certificateCriticalDays) return [failure(text)];

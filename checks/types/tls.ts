@@ -22,10 +22,10 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
           needsCertificate: true,
         });
         if (certificate === null) return critical(`${title}: the server presented no certificate`);
-        const { validToMs, isAuthority, subject } = certificate;
-        const days = (validToMs - clock.wallMs()) / dayMs;
+        const { validToWallMs, isAuthority, subject } = certificate;
+        const days = (validToWallMs - clock.wallMs()) / dayMs;
         const owner = isAuthority ? `the authority ${subject}` : subject;
-        const date = new Date(validToMs).toISOString().slice(0, 10);
+        const date = new Date(validToWallMs).toISOString().slice(0, 10);
         const output = `${title}: the certificate of ${owner} is valid for ${Math.floor(days)} more days, until ${date}`;
         const range = { warning: `${warningDays}:`, critical: `${criticalDays}:`, min: null, max: null };
         const metrics = [{ name: 'days', value: days, unit: 'd', ...range }];

@@ -24,7 +24,7 @@ export interface Greeting {
   readonly ca: string;
   readonly datacenter: string;
   /** Unix milliseconds. */
-  readonly nowMs: number;
+  readonly nowWallMs: number;
   /** The IP address from which the server has received this connection. Behind NAT it is not an address of the host. */
   readonly seenAddress: string;
 }

@@ -77,10 +77,10 @@ export const aclToken = tokenInput
     /** Only for the tokens of a login: the name of the auth method, and a hash of the JWT. */
     login: z.object({ authMethod: z.string(), jwtHash: z.string() }).optional(),
     /** Unix milliseconds. */
-    createdMs: z.number(),
-    expiresMs: z.number().nullable(),
+    createdWallMs: z.number(),
+    expiresWallMs: z.number().nullable(),
     /** The same in the time of the cluster. The row is deleted when both times have passed. */
-    expiresElapsedMs: z.number().optional(),
+    expiresClusterMs: z.number().optional(),
     /** Only for the tokens of an enrolled host, which are deleted when its node is removed. */
     enrolled: z.object({ node: z.string(), purpose: z.enum(['agent', 'dns', 'admin']) }).optional(),
     ...indexes,

@@ -60,7 +60,7 @@ export const catalogCommand = z.discriminatedUnion('kind', [
     life: count,
     cause: z.enum(['leave', 'operator']),
     /** As in `node.failed`. */
-    observedMs: unixMs.optional(),
+    observedWallMs: unixMs.optional(),
   }),
   z.object({ kind: z.literal('node.reap'), v: z.literal(1), node: boundedName, life: count }),
   /** Consul's catalog/register, for external nodes. */

@@ -13,7 +13,7 @@ const observed = {
   /** Revision: 1, 2, 3 … */
   revision: z.number().int().positive(),
   /** Agent's wall clock in Unix milliseconds. */
-  observedAtMs: z.number(),
+  observedAtWallMs: z.number(),
   /** Age of the record when it was sent, in milliseconds, measured with the monotonic clock. */
   ageMs: z.number().nonnegative().optional(),
 };
@@ -46,7 +46,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
     kind: z.literal('lost'),
     ...observed,
     count: z.number().int().positive(),
-    sinceMs: z.number(),
+    sinceWallMs: z.number(),
   }),
   z.object({
     /** An event that changes no row (`security.*`, `agent.*`). */

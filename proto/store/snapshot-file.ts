@@ -21,7 +21,7 @@ export interface SnapshotHeader {
   readonly firstOffset: number;
   readonly lastOffset: number;
   /** Time of the newest command in Unix milliseconds. */
-  readonly timeMs: number;
+  readonly wallMs: number;
   /** Origin of the snapshot; informational. */
   readonly clusterId: string;
   readonly nodeId: string;

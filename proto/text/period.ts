@@ -21,65 +21,65 @@ export class Calendar {
   }
 
   /** `2026-11-22 03:12:00` */
-  text(timeMs: number): string {
-    return new Date(this.#local(timeMs)).toISOString().slice(0, 19).replace('T', ' ');
+  text(wallMs: number): string {
+    return new Date(this.#local(wallMs)).toISOString().slice(0, 19).replace('T', ' ');
   }
 
   /** `2026-11-22` */
-  date(timeMs: number): string {
-    return this.text(timeMs).slice(0, 10);
+  date(wallMs: number): string {
+    return this.text(wallMs).slice(0, 10);
   }
 
   /** The start of the day that is `days` after that of this time. */
-  dayStart(timeMs: number, days = 0): number {
-    return this.#instant((Math.floor(this.#local(timeMs) / dayMs) + days) * dayMs);
+  dayStart(wallMs: number, days = 0): number {
+    return this.#instant((Math.floor(this.#local(wallMs) / dayMs) + days) * dayMs);
   }
 
-  /** `sinceMs`, and the start of each later day before `untilMs`. */
-  dayStarts(sinceMs: number, untilMs: number): number[] {
+  /** `sinceWallMs`, and the start of each later day before `untilWallMs`. */
+  dayStarts(sinceWallMs: number, untilWallMs: number): number[] {
     const starts: number[] = [];
-    for (let atMs = sinceMs; atMs < untilMs; ) {
-      starts.push(atMs);
+    for (let atWallMs = sinceWallMs; atWallMs < untilWallMs; ) {
+      starts.push(atWallMs);
       // Most days have 24 hours, which is five times faster to confirm.
-      const isUsual = atMs !== sinceMs && this.#local(atMs + dayMs) % dayMs === 0;
-      atMs = isUsual ? atMs + dayMs : this.dayStart(atMs, 1);
+      const isUsual = atWallMs !== sinceWallMs && this.#local(atWallMs + dayMs) % dayMs === 0;
+      atWallMs = isUsual ? atWallMs + dayMs : this.dayStart(atWallMs, 1);
     }
     return starts;
   }
 
-  /** The start and end of `2026-11`, or of `last`, the month before that of `nowMs`. Null for other texts. */
-  month(text: string, nowMs: number): readonly [sinceMs: number, untilMs: number] | null {
+  /** The start and end of `2026-11`, or of `last`, the month before that of `nowWallMs`. Null for other texts. */
+  month(text: string, nowWallMs: number): readonly [sinceWallMs: number, untilWallMs: number] | null {
     const isLast = text === 'last';
     const [, year, month] =
-      /^(\d{4})-(0[1-9]|1[0-2])$/.exec(isLast ? this.date(nowMs).slice(0, 7) : text) ?? [];
+      /^(\d{4})-(0[1-9]|1[0-2])$/.exec(isLast ? this.date(nowWallMs).slice(0, 7) : text) ?? [];
     if (year === undefined || Number(year) < 1970) return null;
     const startOf = (after: number) => this.#instant(Date.UTC(Number(year), Number(month) - 1 + after));
     return isLast ? [startOf(-1), startOf(0)] : [startOf(0), startOf(1)];
   }
 
   /**
-   * A duration before `nowMs` (`12h`, or `30d` with days of 24 hours), a day (`2026-11-22`: its start), or a time with or without an
+   * A duration before `nowWallMs` (`12h`, or `30d` with days of 24 hours), a day (`2026-11-22`: its start), or a time with or without an
    * offset (`2026-11-22T03:00`). Null for other texts.
    */
-  parse(text: string, nowMs: number): number | null {
+  parse(text: string, nowWallMs: number): number | null {
     const [, date, time = '00:00', offset] =
       /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:?\d\d)?)?$/i.exec(text) ?? [];
     if (date === undefined) {
       const duration = parseDuration(text.replace(/^(\d+\.?\d*)d/, (_, days) => `${Number(days) * 24}h`));
-      return duration.ok && duration.ms > 0 ? Math.max(0, Math.floor(nowMs - duration.ms)) : null;
+      return duration.ok && duration.ms > 0 ? Math.max(0, Math.floor(nowWallMs - duration.ms)) : null;
     }
-    const timeMs = Date.parse(`${date}T${time}${offset ?? 'Z'}`);
+    const wallMs = Date.parse(`${date}T${time}${offset ?? 'Z'}`);
     // `Date.parse` reads the 31st of November as the 1st of December.
-    if (!(timeMs >= 0) || new Date(`${date}T00:00Z`).getUTCDate() !== Number(date.slice(8))) return null;
-    return offset === undefined ? this.#instant(timeMs) : timeMs;
+    if (!(wallMs >= 0) || new Date(`${date}T00:00Z`).getUTCDate() !== Number(date.slice(8))) return null;
+    return offset === undefined ? this.#instant(wallMs) : wallMs;
   }
 
   /** What a clock in this zone shows, as if it were UTC. */
-  #local(timeMs: number): number {
-    const parts = this.#format.formatToParts(timeMs);
+  #local(wallMs: number): number {
+    const parts = this.#format.formatToParts(wallMs);
     const of = (type: string) => Number(parts.find((part) => part.type === type)!.value);
     const wholeMs = Date.UTC(of('year'), of('month') - 1, of('day'), of('hour'), of('minute'), of('second'));
-    return wholeMs + (timeMs - Math.floor(timeMs / 1_000) * 1_000);
+    return wholeMs + (wallMs - Math.floor(wallMs / 1_000) * 1_000);
   }
 
   /** The first time at which a clock in this zone shows `localMs`. If it skips that, the time as if it had not. */
@@ -87,6 +87,6 @@ export class Calendar {
     const candidates = [localMs - dayMs, localMs + dayMs].map(
       (nearMs) => localMs - this.#local(nearMs) + nearMs,
     );
-    return Math.min(...candidates.filter((timeMs) => this.#local(timeMs) >= localMs));
+    return Math.min(...candidates.filter((wallMs) => this.#local(wallMs) >= localMs));
   }
 }

@@ -57,7 +57,7 @@ async function verifyJwt(
   jwt: string,
   keys: readonly JWK[],
   config: JwtConfig,
-  nowMs: number,
+  nowWallMs: number,
 ): Promise<JWTPayload> {
   const { jwtVerify, errors } = await loadJose();
   const { JWTSupportedAlgs = [], BoundAudiences = [], BoundIssuer } = config;
@@ -66,7 +66,7 @@ async function verifyJwt(
     ...(BoundAudiences.length > 0 && { audience: BoundAudiences }),
     ...(BoundIssuer && { issuer: BoundIssuer }),
     clockTolerance: clockSkewSeconds,
-    currentDate: new Date(nowMs),
+    currentDate: new Date(nowWallMs),
   };
   for (const key of keys.slice(0, attemptsMax)) {
     const verified = await jwtVerify(jwt, key, options).catch((error: unknown) => {
@@ -86,7 +86,7 @@ async function verifyJwt(
     // It was issued for another recipient.
     if (BoundAudiences.length === 0 && aud?.length !== 0)
       throw new Error('it has an "aud" claim, but the auth method has no BoundAudiences');
-    const ageSeconds = nowMs / 1_000 - Math.max(iat, nbf);
+    const ageSeconds = nowWallMs / 1_000 - Math.max(iat, nbf);
     if (
       exp === undefined &&
       (ageSeconds < -clockSkewSeconds || ageSeconds > lifetimeSeconds + clockSkewSeconds)

@@ -35,7 +35,7 @@ export class TokenAccess {
     const accessor =
       secret === '' || secret === anonymousSecret ? anonymousId : acl.accessors.get(hashSecret(secret));
     const token = acl.tokens.get(accessor ?? '');
-    if (token === undefined || (token.expiresMs !== null && token.expiresMs <= clock.wallMs())) {
+    if (token === undefined || (token.expiresWallMs !== null && token.expiresWallMs <= clock.wallMs())) {
       throw new ExpectedError('TOKEN_UNKNOWN');
     }
     const isHere = (datacenters: readonly string[]) =>
@@ -51,19 +51,19 @@ export class TokenAccess {
       rules: [...policies.flatMap(({ parsedRules }) => parsedRules), ...identities],
       rightsKey: JSON.stringify(key),
       defaultPolicy,
-      expiresMs: token.expiresMs,
+      expiresWallMs: token.expiresWallMs,
     };
   }
 
   /** For streams: returns the rights at the time of each call. It throws TOKEN_UNKNOWN once the token is deleted or expired. */
   follow(secret: string): () => Access {
     const { clock, state } = this.#ports;
-    let known: { access: Access; index: number; expiresMs: number } | null = null;
+    let known: { access: Access; index: number; expiresWallMs: number } | null = null;
     return () => {
       const { index } = state();
-      if (known === null || known.index !== index || known.expiresMs <= clock.wallMs()) {
-        const expiresMs = this.resolve(secret).expiresMs ?? Number.POSITIVE_INFINITY;
-        known = { access: this.accessOf(secret), index, expiresMs };
+      if (known === null || known.index !== index || known.expiresWallMs <= clock.wallMs()) {
+        const expiresWallMs = this.resolve(secret).expiresWallMs ?? Number.POSITIVE_INFINITY;
+        known = { access: this.accessOf(secret), index, expiresWallMs };
       }
       return known.access;
     };

@@ -61,13 +61,13 @@ type Declared = z.infer<typeof aclCommand | typeof catalogCommand>['kind'] | 'cr
 
 const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind>, 'kind' | 'v'>> } = {
   'node.alive': { identity: agentIdentity, incarnation: count },
-  'node.failed': { node: name, life: count, evidence, observedMs: unixMs.optional() },
+  'node.failed': { node: name, life: count, evidence, observedWallMs: unixMs.optional() },
   'node.absence': {
     node: name,
     nodeId: name,
     state: z.enum(['failed', 'left']),
-    goneMs: unixMs,
-    returnedMs: unixMs,
+    goneWallMs: unixMs,
+    returnedWallMs: unixMs,
     evidence,
   },
   'node.evidence': { node: name, life: count, evidence },
@@ -86,7 +86,7 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
   'events.skip': { to: count, reason: text },
   'cursor.put': { name: cursorName, offset: count },
   'cursor.remove': { name: cursorName },
-  'leader.elected': { node: name, nodeId: name, term: count, leaderlessSinceMs: unixMs.optional() },
+  'leader.elected': { node: name, nodeId: name, term: count, leaderlessSinceWallMs: unixMs.optional() },
   'server.ban': { id: name, banned: flag },
   'level.raise': { level: count },
   'autopilot.configure': { config: autopilotConfig, ifIndex: count.nullable() },
@@ -155,8 +155,8 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
   'cron.deadlines': {
     jobs: list(
       z.union([
-        z.object({ name, dueMs: z.null(), firstDueMs: number }),
-        z.object({ name, dueMs: number, output: text }),
+        z.object({ name, dueWallMs: z.null(), firstDueWallMs: number }),
+        z.object({ name, dueWallMs: number, output: text }),
       ]),
     ),
   },
@@ -170,7 +170,7 @@ const head = { kind: name, v: count };
 const ping = z.object({ ...head, secret: name });
 const cronPing = z.union([
   ping.extend({ status: z.literal('started'), graceMs: number }),
-  ping.extend({ status: z.enum(['passing', 'critical']), output: text, dueMs: number }),
+  ping.extend({ status: z.enum(['passing', 'critical']), output: text, dueWallMs: number }),
 ]);
 
 /** By command kind. */

@@ -152,17 +152,17 @@ export class Consensus {
         events,
         snapshotter,
         indexNotifier,
-        savedElapsedMs: lastLeader.moment.elapsedMs,
+        savedClusterMs: lastLeader.moment.clusterMs,
         onApplied: (entry, applied) => ports.onApplied?.(entry, applied, fsm),
       },
       limits,
     );
     const now = (): Now => ({
       wallMs: clock.wallMs(),
-      elapsedMs: raftNode.elapsedMs,
-      leaderlessSinceMs:
+      clusterMs: raftNode.clusterMs,
+      leaderlessSinceWallMs:
         raftNode.softState.leader === null
-          ? Math.max(lastLeader.moment.wallMs, fsm.state.events.timeMs)
+          ? Math.max(lastLeader.moment.wallMs, fsm.state.events.wallMs)
           : null,
     });
     const history = new History({ source: events, clock, state: () => fsm.state, now });

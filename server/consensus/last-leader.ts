@@ -15,14 +15,14 @@ const fileBytes = 256;
 export interface LeaderMoment {
   /** Unix milliseconds, and the time of the cluster. Both are 0 if it never had one. */
   readonly wallMs: number;
-  readonly elapsedMs: number;
+  readonly clusterMs: number;
 }
 
 export class LastLeader {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #logId: string;
-  #moment: LeaderMoment = { wallMs: 0, elapsedMs: 0 };
+  #moment: LeaderMoment = { wallMs: 0, clusterMs: 0 };
 
   private constructor(disk: Disk, folder: string, logId: string) {
     this.#disk = disk;
@@ -42,14 +42,14 @@ export class LastLeader {
     return this.#moment;
   }
 
-  /** A background task. `elapsedMs` returns the time of the cluster, or null while there is no leader. */
-  async follow(clock: Clock, elapsedMs: () => number | null, signal: AbortSignal): Promise<void> {
+  /** A background task. `clusterMs` returns the time of the cluster, or null while there is no leader. */
+  async follow(clock: Clock, clusterMs: () => number | null, signal: AbortSignal): Promise<void> {
     let savedMs = Number.NEGATIVE_INFINITY;
     let saving: Promise<void> | null = null;
     await every({ clock, signal, intervalMs }, () => {
-      const nowElapsedMs = elapsedMs();
-      if (nowElapsedMs === null) return;
-      this.#moment = { wallMs: Math.round(clock.wallMs()), elapsedMs: nowElapsedMs };
+      const nowClusterMs = clusterMs();
+      if (nowClusterMs === null) return;
+      this.#moment = { wallMs: Math.round(clock.wallMs()), clusterMs: nowClusterMs };
       // A disk that hangs gets only one write.
       if (saving !== null || clock.nowMs() - savedMs < saveEveryMs) return;
       savedMs = clock.nowMs();

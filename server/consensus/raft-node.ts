@@ -12,9 +12,9 @@ import type { IdempotencyKey } from '../../proto/rpc.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { withKeys } from '../../proto/with-keys.ts';
 import type { EventLog } from '../events/event-log.ts';
+import { ClusterClock } from '../fsm/cluster-clock.ts';
 import type { Command, CommandBody, CommandResultOf } from '../fsm/command.ts';
 import { levelOf } from '../fsm/command.ts';
-import { ElapsedTime } from '../fsm/elapsed-time.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
 import { RecurringSilences } from '../fsm/silences/match.ts';
 import type { MembershipTarget, Raft } from '../raft/raft.ts';
@@ -31,7 +31,7 @@ import { Ticker } from './ticker.ts';
 
 export interface RaftNodePorts {
   /** Time of the cluster when this server last had a leader, before its start. */
-  readonly savedElapsedMs?: number;
+  readonly savedClusterMs?: number;
   readonly id: ServerId;
   readonly clock: Clock;
   readonly raft: Raft;
@@ -94,7 +94,7 @@ export class RaftNode {
   /** Not null while a snapshot replaces the log. The core must not read the log in that time. */
   #paused: { resolve: () => void; reject: (reason: ExpectedError) => void } | null = null;
   #halted: ExpectedError | null = null;
-  readonly #elapsed: ElapsedTime;
+  readonly #clusterClock: ClusterClock;
   readonly #recurringSilences = new RecurringSilences();
 
   constructor(ports: RaftNodePorts, limits: Partial<RaftNodeLimits> = {}) {
@@ -103,9 +103,9 @@ export class RaftNode {
     const { role, term, leader } = ports.raft.status();
     this.#softState = { role, term, leader };
     this.#lastContactMs = ports.clock.nowMs();
-    this.#elapsed = new ElapsedTime(
+    this.#clusterClock = new ClusterClock(
       ports.clock,
-      Math.max(ports.fsm.state.elapsedMs, ports.savedElapsedMs ?? 0),
+      Math.max(ports.fsm.state.clusterMs, ports.savedClusterMs ?? 0),
     );
     this.#coalescer = new AppendCoalescer(ports.clock, (to, messages) => ports.send(to, messages));
     this.#ticker = new Ticker(ports.clock, this.#limits.tickMs, ({ isLate }) => {
@@ -125,7 +125,7 @@ export class RaftNode {
       pause: () => this.#pause(),
       installed: (meta) => {
         this.#paused = null;
-        this.#elapsed.learn(this.#ports.fsm.state.elapsedMs);
+        this.#clusterClock.learn(this.#ports.fsm.state.clusterMs);
         this.#ports.indexNotifier.notify();
         this.#input((raft) => raft.snapshotInstalled(meta));
       },
@@ -160,9 +160,9 @@ export class RaftNode {
     return this.#halted;
   }
 
-  /** Age of the cluster in milliseconds; see `elapsed-time.ts`. */
-  get elapsedMs(): number {
-    return this.#elapsed.ms;
+  /** Age of the cluster in milliseconds; see `cluster-clock.ts`. */
+  get clusterMs(): number {
+    return this.#clusterClock.ms;
   }
 
   /** Milliseconds since a message of a leader, or since the start; 0 on the leader. */
@@ -210,13 +210,13 @@ export class RaftNode {
     if (levelOf(body.kind) > level) return Promise.reject(tooNew(body.kind, level));
     const checked = checkCommand(body);
     if (checked instanceof ExpectedError) return Promise.reject(checked);
-    const timeMs = this.#ports.clock.wallMs();
-    const recurringSilences = this.#recurringSilences.at(silences, timeMs);
+    const wallMs = this.#ports.clock.wallMs();
+    const recurringSilences = this.#recurringSilences.at(silences, wallMs);
     const command = {
       body: checked,
       idempotencyKey,
-      timeMs,
-      elapsedMs: this.#elapsed.ms,
+      wallMs,
+      clusterMs: this.#clusterClock.ms,
       ...(recurringSilences.length > 0 && { recurringSilences }),
     };
     const refusal = this.#ports.refusalOf?.(command) ?? null;
@@ -355,7 +355,7 @@ export class RaftNode {
       this.#ports.onApplied?.(entry, result);
       return result;
     });
-    this.#elapsed.learn(fsm.state.elapsedMs);
+    this.#clusterClock.learn(fsm.state.clusterMs);
     // Events are published before clients get their answers, so a client always finds the event of its own change.
     this.#publish(applied);
     this.#ports.indexNotifier.notify();

@@ -123,7 +123,7 @@ async function prepare(
   const { nodeId } = folder.meta;
   try {
     const seenOffset = await lastOffsetOf(folder, disk, identity, snapshots);
-    const { fsm, entries, committed, offset, timeMs } = await replay(
+    const { fsm, entries, committed, offset, wallMs } = await replay(
       folder,
       identity,
       storage,
@@ -139,8 +139,8 @@ async function prepare(
       addresses: { ...learners, [nodeId]: address || (fsm.state.servers.get(nodeId)?.address ?? '') },
     };
     const skip = encodeCommand({
-      timeMs,
-      elapsedMs: fsm.state.elapsedMs,
+      wallMs,
+      clusterMs: fsm.state.clusterMs,
       idempotencyKey: null,
       body: { kind: 'events.skip', v: 1, to: offset + repairGapOffsets, reason: skipReason },
     });
@@ -215,7 +215,7 @@ interface Replayed {
   /** Index of the last entry known to be committed, and the last event offset and time at that point. */
   readonly committed: number;
   readonly offset: number;
-  readonly timeMs: number;
+  readonly wallMs: number;
 }
 
 /** `seenOffset` is the last event on this disk. All stored events are from committed entries. */
@@ -236,7 +236,7 @@ async function replay(
   const entries = storage.slice(fsm.state.index + 1, storage.lastIndex() + 1, Number.MAX_SAFE_INTEGER);
   assert(entries !== undefined, 'an undamaged log has all entries after its snapshot');
   const { state } = fsm;
-  const here = () => ({ committed: state.index, offset: state.events.last, timeMs: state.events.timeMs });
+  const here = () => ({ committed: state.index, offset: state.events.last, wallMs: state.events.wallMs });
   let certain = here();
   for (const entry of entries) {
     const isCertain = entry.index <= commit || state.events.last < seenOffset;

@@ -113,8 +113,8 @@ export class Snapshotter {
     const view = captureState(this.#ports.fsm.state);
     const { index: membershipIndex, membership } = this.#membership;
     const meta: SnapshotMeta = { index: view.index, term: view.term, membership, membershipIndex };
-    const { logId, first: firstOffset, last: lastOffset, timeMs } = view.events;
-    return { header: { meta, logId, firstOffset, lastOffset, timeMs, ...this.#ports.origin }, view };
+    const { logId, first: firstOffset, last: lastOffset, wallMs } = view.events;
+    return { header: { meta, logId, firstOffset, lastOffset, wallMs, ...this.#ports.origin }, view };
   }
 
   /** Fetches the offered snapshot from the leader and replaces the state and the log with it. */

@@ -61,7 +61,7 @@ export class EnrollmentExchanges {
       sendMessage(stream, {
         ca,
         datacenter,
-        nowMs: clock.wallMs(),
+        nowWallMs: clock.wallMs(),
         seenAddress: stream.remote.host,
       } satisfies Greeting);
       const request = await readMessage(stream);

@@ -121,8 +121,8 @@ export class EventIndex {
 
   #noteElection({ Evidence, Time }: HealthEvent): void {
     if (!isRecord(Evidence) || typeof Evidence.LeaderlessSince !== 'string') return;
-    const [fromMs, toMs] = [Date.parse(Evidence.LeaderlessSince), Date.parse(Time)];
-    if (!(toMs - fromMs >= leaderlessMsMin)) return;
-    this.#leaderless = [...this.#leaderless, { fromMs, toMs }].slice(-leaderlessMax);
+    const [fromWallMs, toWallMs] = [Date.parse(Evidence.LeaderlessSince), Date.parse(Time)];
+    if (!(toWallMs - fromWallMs >= leaderlessMsMin)) return;
+    this.#leaderless = [...this.#leaderless, { fromWallMs, toWallMs }].slice(-leaderlessMax);
   }
 }

@@ -34,21 +34,21 @@ export interface HistoryPorts {
 interface Present {
   readonly status: string;
   /** Null when the catalog does not store it. */
-  readonly sinceMs: number | null;
+  readonly sinceWallMs: number | null;
   readonly output: string;
 }
 
 /** A period with one status. It ends where the next span begins. */
 interface Span {
   readonly status: string;
-  readonly fromMs: number;
+  readonly fromWallMs: number;
   /** Offset of the event that began it; 0 when unknown. */
   readonly offset: number;
 }
 
 interface Statuses {
   readonly spans: readonly Span[];
-  readonly statusSinceMs: number | null;
+  readonly statusSinceWallMs: number | null;
 }
 
 export class History {
@@ -68,91 +68,102 @@ export class History {
     const knownMs = await this.#knownFromMs();
     const ids = [query.check, ''];
     const timelines = await runSliced(clock, timelinesOf(this.index.columns, query.node, ids));
-    const untilMs = clock.wallMs();
+    const untilWallMs = clock.wallMs();
     const [own, ofNode] = ids.map((check) =>
-      this.#spans({ ...query, check }, timelines.get(check), knownMs, untilMs),
+      this.#spans({ ...query, check }, timelines.get(check), knownMs, untilWallMs),
     );
     const { present } = own!;
-    const { spans, statusSinceMs, ...uptime } =
-      query.check === '' ? this.#ofNode(query, own!) : this.#ofCheck(query, own!, ofNode!, untilMs);
+    const { spans, statusSinceWallMs, ...uptime } =
+      query.check === '' ? this.#ofNode(query, own!) : this.#ofCheck(query, own!, ofNode!, untilWallMs);
     return {
       spans: await this.#shown(spans, present, access),
       ...uptime,
-      untilMs,
-      statusSinceMs,
+      untilWallMs,
+      statusSinceWallMs,
       leaderless:
-        query.check === '' ? this.index.leaderLosses.filter(({ toMs }) => toMs > query.sinceMs) : [],
-      truncated: knownMs > query.sinceMs || spans.length > spansMax,
+        query.check === ''
+          ? this.index.leaderLosses.filter(({ toWallMs }) => toWallMs > query.sinceWallMs)
+          : [],
+      truncated: knownMs > query.sinceWallMs || spans.length > spansMax,
       offset,
       logId,
     };
   }
 
   /** The uptime is the recorded one. A node without an agent is always alive, so its spans are the recorded ones too. */
-  #ofNode({ node: name, sinceMs }: HistoryQuery, own: Statuses) {
+  #ofNode({ node: name, sinceWallMs }: HistoryQuery, own: Statuses) {
     const state = this.#ports.state();
-    const query = { kind: 'node', name, sinceMs, dayStartsMs: [] } as const;
+    const query = { kind: 'node', name, sinceWallMs, dayStartsWallMs: [] } as const;
     const recorded = readAvailability(state, query, this.#ports.now());
     const { upMs, downMs } = recorded.figures;
     const uptime = { upMs, knownMs: upMs + downMs };
     if (!state.catalog.node(name)?.external)
       return {
         spans: own.spans,
-        statusSinceMs: own.statusSinceMs,
-        changes: changesOf(own, sinceMs),
+        statusSinceWallMs: own.statusSinceWallMs,
+        changes: changesOf(own, sinceWallMs),
         ...uptime,
       };
-    const known = recorded.spans.length > 0 ? recorded.spans : [{ status: '', fromMs: recorded.untilMs }];
-    const spans = known.map(({ status, fromMs }) => ({ status: status || 'unknown', fromMs, offset: 0 }));
-    return { spans, statusSinceMs: recorded.statusSinceMs, changes: spans.length - 1, ...uptime };
+    const known =
+      recorded.spans.length > 0 ? recorded.spans : [{ status: '', fromWallMs: recorded.untilWallMs }];
+    const spans = known.map(({ status, fromWallMs }) => ({
+      status: status || 'unknown',
+      fromWallMs,
+      offset: 0,
+    }));
+    return { spans, statusSinceWallMs: recorded.statusSinceWallMs, changes: spans.length - 1, ...uptime };
   }
 
   /** A check has no results while its node is failed, although the catalog keeps its last status. */
-  #ofCheck({ node, sinceMs }: HistoryQuery, own: Statuses, ofNode: Statuses, untilMs: number) {
+  #ofCheck({ node, sinceWallMs }: HistoryQuery, own: Statuses, ofNode: Statuses, untilWallMs: number) {
     const spans = unknownWhileFailed(own.spans, ofNode.spans);
     const last = spans.at(-1);
-    const changedMs = last?.fromMs === ofNode.spans.at(-1)?.fromMs && spans.length > 1 ? last!.fromMs : null;
-    const statusSinceMs =
-      last?.status === 'unknown' ? ofNode.statusSinceMs : (changedMs ?? own.statusSinceMs);
+    const changedWallMs =
+      last?.fromWallMs === ofNode.spans.at(-1)?.fromWallMs && spans.length > 1 ? last!.fromWallMs : null;
+    const statusSinceWallMs =
+      last?.status === 'unknown' ? ofNode.statusSinceWallMs : (changedWallMs ?? own.statusSinceWallMs);
     // Nobody checks a node without an agent whose checks are stale.
     const isStaleUnknown = this.#ports.state().catalog.node(node)?.external === true;
     return {
       spans,
-      statusSinceMs,
-      changes: changesOf(own, sinceMs),
-      ...shares(spans, untilMs, isStaleUnknown),
+      statusSinceWallMs,
+      changes: changesOf(own, sinceWallMs),
+      ...shares(spans, untilWallMs, isStaleUnknown),
     };
   }
 
-  #spans(query: HistoryQuery, timeline: Timeline | undefined, knownMs: number, untilMs: number) {
+  #spans(query: HistoryQuery, timeline: Timeline | undefined, knownMs: number, untilWallMs: number) {
     const present = this.#present(query);
     const restored = this.#restored(timeline, present);
-    const timesMs = timeline === undefined ? [] : this.#possibleTimes(timeline, untilMs);
+    const timesWallMs = timeline === undefined ? [] : this.#possibleTimes(timeline, untilWallMs);
     const spans =
       timeline === undefined
-        ? unchanged(present?.status ?? '', present?.sinceMs ?? knownMs, query.sinceMs)
-        : spansOf({ ...timeline, timesMs }, present !== null, restored, knownMs, {
-            fromMs: query.sinceMs,
-            untilMs,
+        ? unchanged(present?.status ?? '', present?.sinceWallMs ?? knownMs, query.sinceWallMs)
+        : spansOf({ ...timeline, timesWallMs }, present !== null, restored, knownMs, {
+            fromWallMs: query.sinceWallMs,
+            untilWallMs,
           });
-    const statusSinceMs = restored?.fromMs ?? timesMs.at(-1) ?? present?.sinceMs ?? null;
-    return { spans, present, statusSinceMs };
+    const statusSinceWallMs = restored?.fromWallMs ?? timesWallMs.at(-1) ?? present?.sinceWallMs ?? null;
+    return { spans, present, statusSinceWallMs };
   }
 
   /**
    * Corrects times from a clock that was ahead, which would hide all later changes. The time of the cluster tells how old an event is
    * at least. An event with a later time gets the latest possible one, or that of the next change.
    */
-  #possibleTimes({ offsets, timesMs }: Pick<Timeline, 'offsets' | 'timesMs'>, nowMs: number): number[] {
+  #possibleTimes(
+    { offsets, timesWallMs }: Pick<Timeline, 'offsets' | 'timesWallMs'>,
+    nowWallMs: number,
+  ): number[] {
     const { hours } = this.#ports.state().events;
-    const elapsedMs = this.#ports.now().elapsedMs;
-    const times = [...timesMs];
+    const clusterMs = this.#ports.now().clusterMs;
+    const times = [...timesWallMs];
     let hour = hours.length - 1;
     for (let at = times.length - 1; at >= 0; at--) {
       while (hour > 0 && hours[hour]!.offset > offsets[at]!) hour -= 1;
-      const ageMs = elapsedMs - (hours[hour]?.elapsedMs ?? elapsedMs) - hourMs;
-      const latestMs = nowMs - Math.max(0, ageMs);
-      if (times[at]! > latestMs) times[at] = Math.min(latestMs, times[at + 1] ?? latestMs);
+      const ageMs = clusterMs - (hours[hour]?.clusterMs ?? clusterMs) - hourMs;
+      const latestWallMs = nowWallMs - Math.max(0, ageMs);
+      if (times[at]! > latestWallMs) times[at] = Math.min(latestWallMs, times[at + 1] ?? latestWallMs);
     }
     return times;
   }
@@ -163,7 +174,7 @@ export class History {
     if (first === 1) return 0;
     const event = await this.index.event(first);
     if (event === null) return 0;
-    const change = { offsets: [first], timesMs: [Date.parse(event.Time)] };
+    const change = { offsets: [first], timesWallMs: [Date.parse(event.Time)] };
     return this.#possibleTimes(change, this.#ports.clock.wallMs())[0]!;
   }
 
@@ -171,20 +182,21 @@ export class History {
   #restored(timeline: Timeline | undefined, present: Present | null): Span | null {
     const status = present?.status ?? '';
     const lastOffset = timeline?.offsets.at(-1);
-    if (lastOffset === undefined || timeline?.last === status || timeline?.removedMs !== null) return null;
+    if (lastOffset === undefined || timeline?.last === status || timeline?.removedWallMs !== null)
+      return null;
     const gap = this.#ports.state().events.gaps.findLast(({ from }) => from > lastOffset);
-    return gap?.time === undefined ? null : { status, fromMs: Date.parse(gap.time), offset: 0 };
+    return gap?.time === undefined ? null : { status, fromWallMs: Date.parse(gap.time), offset: 0 };
   }
 
   #present({ node, check }: HistoryQuery): Present | null {
     const catalog = this.#ports.state().catalog;
     if (check === '') {
       const row = catalog.node(node);
-      return row === undefined ? null : { status: row.state, sinceMs: null, output: '' };
+      return row === undefined ? null : { status: row.state, sinceWallMs: null, output: '' };
     }
     const row = catalog.check(node, check);
     if (row === undefined) return null;
-    return { status: row.status, sinceMs: Date.parse(row.lastChange), output: row.output };
+    return { status: row.status, sinceWallMs: Date.parse(row.lastChange), output: row.output };
   }
 
   async #shown(spans: readonly Span[], present: Present | null, access: Access): Promise<HistorySpan[]> {
@@ -197,7 +209,7 @@ export class History {
       let output = '';
       if (span.offset !== 0 && at >= firstTold) output = await this.#output(span.offset, access);
       else if (next === undefined && span.status === present?.status) output = present.output;
-      shown.push({ ...span, toMs: next?.fromMs ?? null, output });
+      shown.push({ ...span, toWallMs: next?.fromWallMs ?? null, output });
     }
     return shown;
   }
@@ -208,8 +220,8 @@ export class History {
   }
 }
 
-function changesOf({ spans }: Statuses, sinceMs: number): number {
-  return spans.filter((span) => span.offset !== 0 && span.fromMs > sinceMs).length;
+function changesOf({ spans }: Statuses, sinceWallMs: number): number {
+  return spans.filter((span) => span.offset !== 0 && span.fromWallMs > sinceWallMs).length;
 }
 
 function unknownWhileFailed(ofCheck: readonly Span[], ofNode: readonly Span[]): readonly Span[] {
@@ -217,7 +229,7 @@ function unknownWhileFailed(ofCheck: readonly Span[], ofNode: readonly Span[]): 
   const changes = [
     ...ofCheck.map((span) => ({ span, isOwn: true })),
     ...ofNode.map((span) => ({ span, isOwn: false })),
-  ].sort((a, b) => a.span.fromMs - b.span.fromMs);
+  ].sort((a, b) => a.span.fromWallMs - b.span.fromWallMs);
   const spans: Span[] = [];
   let own: Span | undefined;
   for (const { span, isOwn } of changes) {
@@ -226,49 +238,51 @@ function unknownWhileFailed(ofCheck: readonly Span[], ofNode: readonly Span[]): 
     const isFailed = !isOwn && span.status === 'failed';
     if (own === undefined) continue;
     const shown = isFailed && own.status !== '' ? { status: 'unknown', offset: 0 } : own;
-    if (spans.at(-1)?.fromMs === span.fromMs && !isOwn && shown.status !== spans.at(-1)!.status) spans.pop();
-    if (shown.status !== spans.at(-1)?.status) spans.push({ ...shown, fromMs: span.fromMs });
+    if (spans.at(-1)?.fromWallMs === span.fromWallMs && !isOwn && shown.status !== spans.at(-1)!.status)
+      spans.pop();
+    if (shown.status !== spans.at(-1)?.status) spans.push({ ...shown, fromWallMs: span.fromWallMs });
   }
   return spans;
 }
 
 /** The status has not changed as far as the log shows. */
-function unchanged(status: string, statusSinceMs: number, sinceMs: number): Span[] {
-  return status === '' ? [] : [{ status, fromMs: Math.max(sinceMs, statusSinceMs), offset: 0 }];
+function unchanged(status: string, statusSinceWallMs: number, sinceWallMs: number): Span[] {
+  return status === '' ? [] : [{ status, fromWallMs: Math.max(sinceWallMs, statusSinceWallMs), offset: 0 }];
 }
 
 /** Wrong clocks can produce times that go backwards. The order of the log counts. */
 function spansOf(
-  timeline: Pick<Timeline, 'before' | 'offsets' | 'timesMs' | 'statuses' | 'removedMs'>,
+  timeline: Pick<Timeline, 'before' | 'offsets' | 'timesWallMs' | 'statuses' | 'removedWallMs'>,
   isThere: boolean,
   restored: Span | null,
   knownMs: number,
-  { fromMs: sinceMs, untilMs }: { readonly fromMs: number; readonly untilMs: number },
+  { fromWallMs: sinceWallMs, untilWallMs }: { readonly fromWallMs: number; readonly untilWallMs: number },
 ): Span[] {
-  const { before, offsets, timesMs, statuses, removedMs } = timeline;
-  let spans = unchanged(before, knownMs, sinceMs);
-  const turn = (status: string, givenMs: number, offset: number) => {
-    const atMs = Math.min(givenMs, untilMs);
-    if (atMs <= sinceMs) spans = [{ status, fromMs: sinceMs, offset }];
-    else spans.push({ status, fromMs: Math.max(atMs, spans.at(-1)?.fromMs ?? sinceMs), offset });
+  const { before, offsets, timesWallMs, statuses, removedWallMs } = timeline;
+  let spans = unchanged(before, knownMs, sinceWallMs);
+  const turn = (status: string, givenWallMs: number, offset: number) => {
+    const atWallMs = Math.min(givenWallMs, untilWallMs);
+    if (atWallMs <= sinceWallMs) spans = [{ status, fromWallMs: sinceWallMs, offset }];
+    else
+      spans.push({ status, fromWallMs: Math.max(atWallMs, spans.at(-1)?.fromWallMs ?? sinceWallMs), offset });
   };
-  for (const [at, offset] of offsets.entries()) turn(statuses[at]!, timesMs[at]!, offset);
-  if (removedMs !== null && !isThere) turn('', removedMs, 0);
-  if (restored !== null) turn(restored.status, restored.fromMs, restored.offset);
+  for (const [at, offset] of offsets.entries()) turn(statuses[at]!, timesWallMs[at]!, offset);
+  if (removedWallMs !== null && !isThere) turn('', removedWallMs, 0);
+  if (restored !== null) turn(restored.status, restored.fromWallMs, restored.offset);
   if (spans[0]?.status === '') spans.shift();
   return spans;
 }
 
 function shares(
   spans: readonly Span[],
-  untilMs: number,
+  untilWallMs: number,
   isStaleUnknown: boolean,
 ): { upMs: number; knownMs: number } {
   let upMs = 0;
   let knownMs = 0;
-  for (const [at, { status, fromMs }] of spans.entries()) {
+  for (const [at, { status, fromWallMs }] of spans.entries()) {
     if (unknownStatuses.has(status) || (isStaleUnknown && status === 'stale')) continue;
-    const lengthMs = (spans[at + 1]?.fromMs ?? untilMs) - fromMs;
+    const lengthMs = (spans[at + 1]?.fromWallMs ?? untilWallMs) - fromWallMs;
     knownMs += lengthMs;
     if (status === 'passing') upMs += lengthMs;
   }

@@ -6,7 +6,7 @@ type Change = Pick<HealthEvent, 'Kind' | 'From' | 'To'>;
 
 export interface IndexedEvent extends Subject, Change, Pick<HealthEvent, 'Offset' | 'Node'> {
   /** Unix milliseconds at which an agent observed it, if one did: events can be delivered late. */
-  readonly atMs: number;
+  readonly atWallMs: number;
 }
 
 const blockEvents = 4_096;
@@ -18,7 +18,7 @@ class Block {
   readonly changes = new Uint32Array(blockEvents);
   /** Distance to the previous event of the same node; 0 if there is none. */
   readonly previous = new Uint32Array(blockEvents);
-  readonly timesMs = new Float64Array(blockEvents);
+  readonly timesWallMs = new Float64Array(blockEvents);
 }
 
 /** Gives numbers from 1 to values that many events share. */
@@ -96,7 +96,7 @@ export class IndexColumns {
     const subjectKey = JSON.stringify([Service, ServiceName, Check]);
     block.subjects[at] = this.#subjects.use(subjectKey, { Service, ServiceName, Check }, Offset);
     block.changes[at] = this.#changes.use(JSON.stringify([Kind, From, To]), { Kind, From, To }, Offset);
-    block.timesMs[at] = Date.parse(ObservedAt || Time);
+    block.timesWallMs[at] = Date.parse(ObservedAt || Time);
   }
 
   /** Frees the oldest blocks until at most `eventsMax` events are left, and those that end before `first`. */
@@ -140,6 +140,6 @@ export class IndexColumns {
     const Node = this.#nodes.value(block.nodes[at]!);
     const { Service, ServiceName, Check } = this.#subjects.value(block.subjects[at]!);
     const { Kind, From, To } = this.#changes.value(block.changes[at]!);
-    return { Offset, Node, Service, ServiceName, Check, Kind, From, To, atMs: block.timesMs[at]! };
+    return { Offset, Node, Service, ServiceName, Check, Kind, From, To, atWallMs: block.timesWallMs[at]! };
   }
 }

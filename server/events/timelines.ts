@@ -8,11 +8,11 @@ export class Timeline {
   /** Status before the first known change. */
   readonly before: string;
   readonly offsets: number[] = [];
-  readonly timesMs: number[] = [];
+  readonly timesWallMs: number[] = [];
   /** The new status; '' when the node or check was removed. */
   readonly statuses: string[] = [];
   /** When the node or service of a check was removed, which removes the check without an event; null after a later change. */
-  removedMs: number | null = null;
+  removedWallMs: number | null = null;
   /** Service of a check; '' for nodes and node checks. */
   service = '';
 
@@ -24,11 +24,11 @@ export class Timeline {
     return this.statuses.at(-1) ?? this.before;
   }
 
-  add(offset: number, atMs: number, status: string): void {
+  add(offset: number, atWallMs: number, status: string): void {
     this.offsets.push(offset);
-    this.timesMs.push(atMs);
+    this.timesWallMs.push(atWallMs);
     this.statuses.push(status);
-    this.removedMs = null;
+    this.removedWallMs = null;
   }
 }
 
@@ -56,16 +56,16 @@ function addChange(timelines: Map<string, Timeline>, event: IndexedEvent): void 
   const timeline = timelines.get(event.Check) ?? new Timeline(event.From);
   timelines.set(event.Check, timeline);
   // The check is registered again without a removal event: it was removed with its node or service.
-  if (event.From === '' && timeline.last !== '' && timeline.removedMs !== null)
-    timeline.add(event.Offset, timeline.removedMs, '');
-  timeline.add(event.Offset, event.atMs, event.To);
+  if (event.From === '' && timeline.last !== '' && timeline.removedWallMs !== null)
+    timeline.add(event.Offset, timeline.removedWallMs, '');
+  timeline.add(event.Offset, event.atWallMs, event.To);
   timeline.service = event.Service;
 }
 
-function noteRemoval(timelines: Map<string, Timeline>, { Kind, Service, atMs }: IndexedEvent): void {
+function noteRemoval(timelines: Map<string, Timeline>, { Kind, Service, atWallMs }: IndexedEvent): void {
   const byNode = Kind === 'node.left' || Kind === 'node.reaped';
   if (!byNode && Kind !== 'service.deregistered') return;
   for (const [check, timeline] of timelines) {
-    if (check !== '' && (byNode || timeline.service === Service)) timeline.removedMs = atMs;
+    if (check !== '' && (byNode || timeline.service === Service)) timeline.removedWallMs = atWallMs;
   }
 }

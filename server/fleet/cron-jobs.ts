@@ -18,12 +18,12 @@ const earlyMsMax = 10_000;
 const firstLateMs = 10_000;
 const jobsPerCommandMax = 500;
 
-/** When a job that has reported or was defined at `fromMs` is late. All times are Unix milliseconds. */
-export function dueAfter({ schedule, graceMs }: CronJob, fromMs: number): number {
-  if ('everyMs' in schedule) return fromMs + schedule.everyMs + graceMs;
+/** When a job that has reported or was defined at `fromWallMs` is late. All times are Unix milliseconds. */
+export function dueAfter({ schedule, graceMs }: CronJob, fromWallMs: number): number {
+  if ('everyMs' in schedule) return fromWallMs + schedule.everyMs + graceMs;
   const cron = parseCron(schedule.cron, schedule.timezone);
-  const nextMs = cron.ok ? cron.next(fromMs + Math.min(earlyMsMax, graceMs / 2)) : null;
-  return nextMs === null ? lastDateMs : nextMs + graceMs;
+  const nextWallMs = cron.ok ? cron.next(fromWallMs + Math.min(earlyMsMax, graceMs / 2)) : null;
+  return nextWallMs === null ? lastDateMs : nextWallMs + graceMs;
 }
 
 /** The end of the year 9999, for a schedule that has no further time. */
@@ -33,7 +33,7 @@ const lastDateMs = 253_402_300_799_000;
 export function pingCommand(
   state: Readonly<State>,
   { secret, signal, body }: ParamsOf<'cron.ping'>,
-  nowMs: number,
+  nowWallMs: number,
 ): CronPing | null {
   const run = state.cronRuns.get(state.cronSecrets.get(secret) ?? '');
   if (run === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
@@ -42,9 +42,9 @@ export function pingCommand(
   if (signal === 'start') return { secret, status: 'started', graceMs: job.graceMs };
   const isSuccess = signal === 'success' || signal === 0;
   const failure = signal === 'fail' ? 'failed' : `failed with exit code ${signal}`;
-  const length = run.startedMs === null ? '' : ` after ${wholeSeconds(nowMs - run.startedMs)}`;
+  const length = run.startedWallMs === null ? '' : ` after ${wholeSeconds(nowWallMs - run.startedWallMs)}`;
   const output = `The job ${isSuccess ? 'succeeded' : failure}${length}.\n${body}`.trim();
-  return { secret, status: isSuccess ? 'passing' : 'critical', output, dueMs: dueAfter(job, nowMs) };
+  return { secret, status: isSuccess ? 'passing' : 'critical', output, dueWallMs: dueAfter(job, nowWallMs) };
 }
 
 /** Gives new jobs their first deadline, and marks those as critical that have missed theirs. */
@@ -60,31 +60,41 @@ export function watchCronJobs(
   });
 }
 
-function* deadlines(state: Readonly<State>, nowMs: number, mayBeLate: boolean): Work<CronDeadline[]> {
-  const isLate = ({ name, dueMs }: CronRun) =>
-    mayBeLate && dueMs! <= nowMs && state.catalog.check(name, cronCheckId)?.status !== 'critical';
-  const runs = [...state.cronRuns.values()].filter((run) => run.dueMs === null || isLate(run));
+function* deadlines(state: Readonly<State>, nowWallMs: number, mayBeLate: boolean): Work<CronDeadline[]> {
+  const isLate = ({ name, dueWallMs }: CronRun) =>
+    mayBeLate && dueWallMs! <= nowWallMs && state.catalog.check(name, cronCheckId)?.status !== 'critical';
+  const runs = [...state.cronRuns.values()].filter((run) => run.dueWallMs === null || isLate(run));
   const rows = runs
     .slice(0, jobsPerCommandMax)
     .map((run) => [run, state.fleet.cron_jobs.get(run.name)!] as const);
   const jobs: CronDeadline[] = [];
   for (const [run, row] of rows) {
-    const { name, dueMs } = run;
+    const { name, dueWallMs } = run;
     const job = parsedOrNull('cron_jobs', row);
-    if (dueMs === null) jobs.push({ name, dueMs, firstDueMs: job === null ? nowMs : dueAfter(job, nowMs) });
-    else jobs.push({ name, dueMs, output: job === null ? unreadableText(row) : lateText(run, job, dueMs) });
+    if (dueWallMs === null)
+      jobs.push({ name, dueWallMs, firstDueWallMs: job === null ? nowWallMs : dueAfter(job, nowWallMs) });
+    else
+      jobs.push({
+        name,
+        dueWallMs,
+        output: job === null ? unreadableText(row) : lateText(run, job, dueWallMs),
+      });
     yield;
   }
   return jobs;
 }
 
-function lateText({ startedMs, reportedMs }: CronRun, { graceMs }: CronJob, dueMs: number): string {
+function lateText(
+  { startedWallMs, reportedWallMs }: CronRun,
+  { graceMs }: CronJob,
+  dueWallMs: number,
+): string {
   const time = (ms: number) => new Date(ms).toISOString().replace(/\.\d+Z/, 'Z');
   const what =
-    startedMs === null
-      ? `The job was due at ${time(dueMs - graceMs)}, and has reported no success within its grace time of ${formatDuration(graceMs)}.`
-      : `The job started at ${time(startedMs)}, and had reported no end by ${time(dueMs)}.`;
-  return `${what} ${reportedMs === null ? 'It has never reported the end of a run.' : `Its last run ended at ${time(reportedMs)}.`}`;
+    startedWallMs === null
+      ? `The job was due at ${time(dueWallMs - graceMs)}, and has reported no success within its grace time of ${formatDuration(graceMs)}.`
+      : `The job started at ${time(startedWallMs)}, and had reported no end by ${time(dueWallMs)}.`;
+  return `${what} ${reportedWallMs === null ? 'It has never reported the end of a run.' : `Its last run ended at ${time(reportedWallMs)}.`}`;
 }
 
 function wholeSeconds(ms: number): string {

@@ -18,7 +18,7 @@ export class Change<Used = unknown> {
   /** Raft index of the command; becomes the `modifyIndex` of changed rows. */
   readonly index: number;
   /** Wall clock of the leader in Unix milliseconds. */
-  readonly timeMs: number;
+  readonly wallMs: number;
   readonly events: HealthEvent[] = [];
   /** Set by a trim: events before this offset can be deleted. */
   trimmedTo: number | null = null;
@@ -29,20 +29,20 @@ export class Change<Used = unknown> {
   readonly #markOf: MarkOf;
   #time: string | null = null;
 
-  constructor(state: CoreState & Used, index: number, timeMs: number, markOf: MarkOf = () => null) {
+  constructor(state: CoreState & Used, index: number, wallMs: number, markOf: MarkOf = () => null) {
     this.#markOf = markOf;
     this.state = state;
     this.index = index;
-    this.timeMs = timeMs;
+    this.wallMs = wallMs;
   }
 
   get catalog(): CoreState['catalog'] {
     return this.state.catalog;
   }
 
-  /** `timeMs` as RFC 3339 with milliseconds. */
+  /** `wallMs` as RFC 3339 with milliseconds. */
   get time(): string {
-    this.#time ??= new Date(this.timeMs).toISOString();
+    this.#time ??= new Date(this.wallMs).toISOString();
     return this.#time;
   }
 

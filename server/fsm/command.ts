@@ -25,9 +25,9 @@ export type CommandResultOf<Kind extends CommandKind> = CommandResult &
 
 export interface Command {
   /** Leader's wall clock in Unix milliseconds, for display. May decrease from one command to the next. */
-  readonly timeMs: number;
-  /** Elapsed time of the cluster in milliseconds, for all deadlines (`server/fsm/elapsed-time.ts`). */
-  readonly elapsedMs: number;
+  readonly wallMs: number;
+  /** Elapsed time of the cluster in milliseconds, for all deadlines (`server/fsm/cluster-clock.ts`). */
+  readonly clusterMs: number;
   /** Client and idempotency key of an HTTP write. Results are kept for a limited time. */
   readonly idempotencyKey: { readonly client: string; readonly key: string } | null;
   /**

@@ -14,7 +14,7 @@ export interface EventCount {
   /** Ascending. Replaced as a whole, never changed in place. */
   gaps: readonly Gap[];
   /** Time of the newest command, Unix milliseconds. */
-  timeMs: number;
+  wallMs: number;
   /** One event per hour, oldest first, to find events by age. Replaced as a whole, never changed in place. */
   hours: readonly HourMark[];
 }
@@ -22,7 +22,7 @@ export interface EventCount {
 /** The event at `offset` was written at this time of the cluster. */
 export interface HourMark {
   readonly offset: number;
-  readonly elapsedMs: number;
+  readonly clusterMs: number;
 }
 
 export const hourMs = 60 * 60 * 1000;
@@ -42,7 +42,7 @@ export interface StateHead {
   /** Command level of the cluster; it never falls. */
   level: number;
   /** Time of the cluster at the newest command, in milliseconds; it never falls. */
-  elapsedMs: number;
+  clusterMs: number;
   readonly events: EventCount;
 }
 

@@ -103,7 +103,7 @@ export class Fsm {
    */
   #skip({ index }: Entry): Applied {
     const { events } = this.#state;
-    const change = new Change(this.#state, index, events.timeMs);
+    const change = new Change(this.#state, index, events.wallMs);
     const text = `an operator skipped Raft log entry ${index}, which stopped the servers`;
     change.skip(events.last + repairGapOffsets, `${text}: read the catalog again`);
     change.emit({ Kind: 'raft.entry_skipped', Cause: 'operator', Output: text, Evidence: { Index: index } });
@@ -115,7 +115,7 @@ export class Fsm {
       case 'noop':
         return nothing;
       case 'membership': {
-        const change = new Change(this.#state, entry.index, this.#state.events.timeMs);
+        const change = new Change(this.#state, entry.index, this.#state.events.wallMs);
         applyMembership(change, decode(entry.data) as Membership);
         change.markChanged('catalog');
         informTables(change);
@@ -129,21 +129,21 @@ export class Fsm {
   #applyCommand(entry: Entry): Applied {
     const state = this.#state;
     const {
-      timeMs,
+      wallMs,
       idempotencyKey,
       body,
       recurringSilences = [],
       ...command
     } = decodeCommand(entry.data, entry.index);
-    const elapsedMs = Math.max(state.elapsedMs, command.elapsedMs);
-    state.elapsedMs = elapsedMs;
-    state.events.timeMs = timeMs;
+    const clusterMs = Math.max(state.clusterMs, command.clusterMs);
+    state.clusterMs = clusterMs;
+    state.events.wallMs = wallMs;
     forgetIdleRestore(state);
     const before =
-      idempotencyKey === null ? undefined : state.idempotencyKeys.find(idempotencyKey, elapsedMs);
+      idempotencyKey === null ? undefined : state.idempotencyKeys.find(idempotencyKey, clusterMs);
     if (before !== undefined) return { ...nothing, result: repeatedResult(before, body.kind) };
-    const change = new Change(state, entry.index, timeMs, (event) =>
-      markOf(state, event, timeMs, recurringSilences),
+    const change = new Change(state, entry.index, wallMs, (event) =>
+      markOf(state, event, wallMs, recurringSilences),
     );
     const fields = applyBody(change, body);
     const { restored } = change;
@@ -151,7 +151,7 @@ export class Fsm {
     informTables(change);
     const result = { kind: body.kind, index: entry.index, offset: state.events.last, error: null, ...fields };
     if (idempotencyKey !== null) {
-      state.idempotencyKeys.add({ idempotencyKey, elapsedMs, result });
+      state.idempotencyKeys.add({ idempotencyKey, clusterMs, result });
       change.markChanged('idempotencyKeys');
     }
     markHour(state, change.events[0]);
@@ -161,10 +161,10 @@ export class Fsm {
 }
 
 /** Records the first event of each hour, so that retention can tell how old events are. */
-function markHour({ events, elapsedMs }: State, event: HealthEvent | undefined): void {
+function markHour({ events, clusterMs }: State, event: HealthEvent | undefined): void {
   const newest = events.hours.at(-1);
-  if (event === undefined || (newest !== undefined && elapsedMs - newest.elapsedMs < hourMs)) return;
-  events.hours = [...events.hours, { offset: event.Offset, elapsedMs }];
+  if (event === undefined || (newest !== undefined && clusterMs - newest.clusterMs < hourMs)) return;
+  events.hours = [...events.hours, { offset: event.Offset, clusterMs }];
 }
 
 function informTables(change: Change<State>): void {

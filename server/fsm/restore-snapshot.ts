@@ -15,8 +15,8 @@ import { count } from './table.ts';
 export function restoreSnapshot(change: Change<State>, saved: State): void {
   const { state } = change;
   const isSameLog = saved.events.logId === state.events.logId;
-  if (isSameLog) state.elapsedMs = Math.max(state.elapsedMs, saved.elapsedMs);
-  const shiftMs = isSameLog ? 0 : state.elapsedMs - saved.elapsedMs;
+  if (isSameLog) state.clusterMs = Math.max(state.clusterMs, saved.clusterMs);
+  const shiftMs = isSameLog ? 0 : state.clusterMs - saved.clusterMs;
   const context = { isSameLog, shiftMs, catalogBefore: state.catalog, offsetBefore: state.events.last };
   // Offsets that this log had used before it lost its newest events are not used again.
   change.skip((isSameLog ? saved : state).events.last, 'a snapshot was restored: read the catalog again');
@@ -57,8 +57,8 @@ const head = z.object({
   index: count,
   term: count,
   level: count,
-  elapsedMs: count,
-  events: z.object({ logId: z.string(), first: count, last: count, timeMs: z.number() }),
+  clusterMs: count,
+  events: z.object({ logId: z.string(), first: count, last: count, wallMs: z.number() }),
 });
 
 function headProblem(row: unknown, clusterLevel: number): string | null {

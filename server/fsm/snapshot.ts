@@ -33,9 +33,9 @@ export const recordKinds = new Map(
 );
 
 export function captureState(state: Readonly<State>): StateView {
-  const { index, term, level, elapsedMs } = state;
+  const { index, term, level, clusterMs } = state;
   const events = { ...state.events };
-  const head: StateHead = { index, term, level, elapsedMs, events };
+  const head: StateHead = { index, term, level, clusterMs, events };
   const kinds = Array.from(recordKinds, ([kind, { definition }]) => {
     const rows = definition.save(state);
     return [kind, definition.isImmutable ? rows : [...rows]] as const;
@@ -114,11 +114,11 @@ export class StateBuilder {
     return this.#state;
   }
 
-  #begin({ format, index, term, level, elapsedMs, events }: StateHead & { format: number }): void {
+  #begin({ format, index, term, level, clusterMs, events }: StateHead & { format: number }): void {
     const problem = formatProblem(format);
     if (problem !== null) throw new ExpectedError('PROTOCOL', problem);
     checkLevel(level, 'the snapshot');
-    const head: StateHead = { index, term, level, elapsedMs, events: { ...events } };
+    const head: StateHead = { index, term, level, clusterMs, events: { ...events } };
     this.#state = { ...emptyState(events.logId), ...head };
   }
 }

@@ -32,8 +32,8 @@ export const tables: ReadonlyArray<
 > = tableList;
 
 export function emptyState(logId: string): State {
-  const events = { logId, first: 1, last: 0, gaps: [], timeMs: 0, hours: [] };
-  const head: StateHead = { index: 0, term: 0, level: 1, elapsedMs: 0, events };
+  const events = { logId, first: 1, last: 0, gaps: [], wallMs: 0, hours: [] };
+  const head: StateHead = { index: 0, term: 0, level: 1, clusterMs: 0, events };
   return Object.assign(head, ...tables.map((table) => table.empty()));
 }
 

@@ -51,7 +51,7 @@ export interface CommandDefinition<AnyChange> {
 export interface RestoreContext {
   /** False if the snapshot is of another cluster, whose offsets refer to unrelated events. */
   readonly isSameLog: boolean;
-  /** Add it to an `elapsedMs` of the snapshot: each cluster counts its time from its own start. The sum can be negative. */
+  /** Add it to an `clusterMs` of the snapshot: each cluster counts its time from its own start. The sum can be negative. */
   readonly shiftMs: number;
   readonly catalogBefore: Catalog;
   /** The last offset before the gap of this restore. */

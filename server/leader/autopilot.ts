@@ -70,7 +70,7 @@ export interface ServerHealth {
   readonly state: string;
   readonly healthy: boolean;
   /** When `healthy` last changed, Unix milliseconds. */
-  readonly stableSinceMs: number;
+  readonly stableSinceWallMs: number;
   /** Ticks since the last contact; -1 when there was none. */
   readonly lastContactTicks: number;
   readonly lastIndex: number;
@@ -198,7 +198,7 @@ export class Autopilot {
         voter: voters.includes(id),
         state: isSelf ? 'alive' : (member?.state ?? 'left'),
         healthy: isSelf || (peer !== undefined && isHealthy(status, peer, this.#limits)),
-        stableSinceMs:
+        stableSinceWallMs:
           clock.wallMs() - nowMs + (this.#healthySince.get(id) ?? this.#unhealthySince.get(id) ?? nowMs),
         lastContactTicks: isSelf ? 0 : (peer?.lastContactTicks ?? -1),
         lastIndex: isSelf ? status.lastIndex : (peer?.match ?? 0),

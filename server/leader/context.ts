@@ -39,7 +39,7 @@ export interface LeaderContext {
   /** The current state on this server. */
   state(): Readonly<State>;
   /** Time of the cluster. */
-  elapsedMs(): number;
+  clusterMs(): number;
   membership(): Membership;
   raftStatus(): RaftStatus;
   /** Rejects with an `ExpectedError` when that server does not become the leader. */

@@ -7,11 +7,11 @@ import type { LeaderContext } from './context.ts';
 const firstMs = 5_000;
 
 export function expireProblems(
-  { clock, state, elapsedMs, propose }: Pick<LeaderContext, 'clock' | 'state' | 'elapsedMs' | 'propose'>,
+  { clock, state, clusterMs, propose }: Pick<LeaderContext, 'clock' | 'state' | 'clusterMs' | 'propose'>,
   signal: AbortSignal,
 ): Promise<void> {
   return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {
-    const command = dueCommand(state(), { elapsedMs: elapsedMs() });
+    const command = dueCommand(state(), { clusterMs: clusterMs() });
     if (command !== null) await propose(command);
   });
 }

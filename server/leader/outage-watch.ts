@@ -30,19 +30,21 @@ export function watchOutages(leader: LeaderContext, signal: AbortSignal): Promis
   /** Offset of the last event that was counted. */
   let position = Math.max(0, events.last - eventsBefore);
   /** Times of failures, Unix milliseconds, not older than `withinMs`. */
-  let failuresMs: number[] = [];
+  let failuresWallMs: number[] = [];
   let surveyedMs = 0;
   return every({ clock, signal, intervalMs }, async () => {
-    const nowMs = clock.wallMs();
+    const nowWallMs = clock.wallMs();
     const settings = notify.config()?.outage ?? outageDefaults;
-    const addedMs = failureTimesAfter(events, position);
+    const addedWallMs = failureTimesAfter(events, position);
     position = Math.max(position, events.last);
-    failuresMs = [...failuresMs, ...addedMs].filter((timeMs) => timeMs >= nowMs - settings.withinMs);
-    const mayBegin = addedMs.length > 0 && failuresMs.length >= settings.min;
-    const isLasting = state().outages.size > 0 && nowMs - surveyedMs >= lastingMs;
+    failuresWallMs = [...failuresWallMs, ...addedWallMs].filter(
+      (wallMs) => wallMs >= nowWallMs - settings.withinMs,
+    );
+    const mayBegin = addedWallMs.length > 0 && failuresWallMs.length >= settings.min;
+    const isLasting = state().outages.size > 0 && nowWallMs - surveyedMs >= lastingMs;
     if (!mayBegin && !isLasting) return;
-    surveyedMs = nowMs;
-    await write(leader, await survey(leader, settings, nowMs), settings);
+    surveyedMs = nowWallMs;
+    await write(leader, await survey(leader, settings, nowWallMs), settings);
   });
 }
 
@@ -50,10 +52,10 @@ export function watchOutages(leader: LeaderContext, signal: AbortSignal): Promis
 async function survey(
   { clock, state }: LeaderContext,
   settings: OutageSettings,
-  nowMs: number,
+  nowWallMs: number,
 ): Promise<OutageReport> {
   const slices = new TimeSlices(clock);
-  const steps = surveyOutages(state(), settings, nowMs);
+  const steps = surveyOutages(state(), settings, nowWallMs);
   for (;;) {
     const step = slices.run(() => steps.next());
     if (step.done) return step.value;
@@ -84,14 +86,14 @@ async function write(
 
 /** Unix milliseconds of the failures from this offset to the end of the log. */
 function failureTimesAfter(events: EventLog, offset: number): number[] {
-  const timesMs: number[] = [];
+  const timesWallMs: number[] = [];
   let position = offset;
   while (position < events.last) {
     const found = readPage(events, position);
-    for (const { event } of found) if (isFailure(event)) timesMs.push(Date.parse(event.Time));
+    for (const { event } of found) if (isFailure(event)) timesWallMs.push(Date.parse(event.Time));
     position = found.at(-1)?.offset ?? events.last;
   }
-  return timesMs;
+  return timesWallMs;
 }
 
 /** Events that are no longer in memory are too old. */

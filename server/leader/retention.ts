@@ -13,14 +13,14 @@ const intervalMs = 60_000;
 const slackShare = 0.01;
 
 export function trimEvents(
-  leader: Pick<LeaderContext, 'clock' | 'retention' | 'state' | 'elapsedMs' | 'propose'>,
+  leader: Pick<LeaderContext, 'clock' | 'retention' | 'state' | 'clusterMs' | 'propose'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, state, elapsedMs, propose } = leader;
+  const { clock, state, clusterMs, propose } = leader;
   const { eventsMax, ageMs } = { ...retentionDefaults, ...leader.retention };
   return every({ clock, signal, intervalMs }, async () => {
     const { events } = state();
-    const firstKept = Math.max(firstByCount(events, eventsMax), firstByAge(events, elapsedMs() - ageMs));
+    const firstKept = Math.max(firstByCount(events, eventsMax), firstByAge(events, clusterMs() - ageMs));
     if (firstKept > events.first) await propose({ kind: 'events.trim', v: 1, firstKept });
   });
 }
@@ -31,6 +31,6 @@ function firstByCount({ gaps, first, last }: EventCount, eventsMax: number): num
 }
 
 /** The first event of the newest hour that is too old. */
-function firstByAge({ first, hours }: EventCount, oldestMs: number): number {
-  return hours.findLast(({ elapsedMs }) => elapsedMs <= oldestMs)?.offset ?? first;
+function firstByAge({ first, hours }: EventCount, oldestClusterMs: number): number {
+  return hours.findLast(({ clusterMs }) => clusterMs <= oldestClusterMs)?.offset ?? first;
 }

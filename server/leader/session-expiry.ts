@@ -15,7 +15,7 @@ const pauseMs = 1_000;
 /** In one command. */
 const expiredMax = 1_000;
 
-type Leader = Pick<LeaderContext, 'clock' | 'state' | 'events' | 'elapsedMs' | 'propose'>;
+type Leader = Pick<LeaderContext, 'clock' | 'state' | 'events' | 'clusterMs' | 'propose'>;
 
 export class SessionExpiry {
   readonly #leader: Leader;
@@ -70,7 +70,7 @@ export class SessionExpiry {
 
   #hasDueWait(): boolean {
     const state = this.#leader.state();
-    return hasDueWait(state, { term: state.term, elapsedMs: this.#leader.elapsedMs() });
+    return hasDueWait(state, { term: state.term, clusterMs: this.#leader.clusterMs() });
   }
 
   #propose(ids: readonly string[]): Promise<unknown> {

@@ -60,7 +60,7 @@ function rowOf({ key, status, session, delayMs }: Item): ListedLock {
             ID: session.id,
             Name: session.name,
             Node: session.node,
-            Created: new Date(session.createdMs).toISOString(),
+            Created: new Date(session.createdWallMs).toISOString(),
             TTL: session.ttlMs === 0 ? '' : session.ttl,
             Checks: [...session.nodeChecks, ...session.serviceChecks],
           },

@@ -106,7 +106,7 @@ function* group(problems: readonly ListedProblem[]): Work<Entry[]> {
     equal.set(key, outages);
     const newer = outages.at(-1)?.at(-1);
     // A host that failed yesterday is not part of tonight's outage, and must not determine its age.
-    if (newer === undefined || (kind === 'node' && newer.sinceMs - problem.sinceMs > pauseMsMax))
+    if (newer === undefined || (kind === 'node' && newer.sinceWallMs - problem.sinceWallMs > pauseMsMax))
       outages.push([]);
     outages.at(-1)!.push(problem);
   });
@@ -147,7 +147,7 @@ function* describeGroup({ key, problems }: Entry, nodeOf: NodeLookup): Work<Prob
     Key: key,
     Count: problems.length,
     Nodes: countNodes(problems),
-    Since: isoTime(problems.at(-1)!.sinceMs),
+    Since: isoTime(problems.at(-1)!.sinceWallMs),
     SharedMeta: shared,
     Services: (yield* sortSliced([...services], byName)).slice(0, servicesMax),
     ServiceCount: services.size,

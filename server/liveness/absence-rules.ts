@@ -64,9 +64,9 @@ const toAnyReport: Objections = {
 const toSelfReport: Objections = {
   ...toAnyReport,
   'a leader would have noticed it, unless it was a quick restart': (facts) => {
-    const { goneMs, returnedMs } = timesOf(facts);
+    const { goneWallMs, returnedWallMs } = timesOf(facts);
     return !facts.leaderless.some(
-      ([fromMs, untilMs]) => fromMs <= returnedMs && goneMs <= untilMs + unknownMs,
+      ([fromMs, untilMs]) => fromMs <= returnedWallMs && goneWallMs <= untilMs + unknownMs,
     );
   },
 };
@@ -99,9 +99,9 @@ const toWitness: Objections = {
     return !isOwn && !isServer && absence.fromAgoMs <= runningMs - settleMs && isUnconfirmed(facts);
   },
   'a leader wrote to the log long after it, and the log knows of no time without one': (facts) => {
-    const { goneMs } = timesOf(facts);
+    const { goneWallMs } = timesOf(facts);
     const wasLeaderless = facts.leaderless.some(
-      ([fromMs, untilMs]) => fromMs <= goneMs + recordMs && goneMs <= untilMs,
+      ([fromMs, untilMs]) => fromMs <= goneWallMs + recordMs && goneWallMs <= untilMs,
     );
     const marginMs = isUnconfirmed(facts) ? recordMs : reportMs;
     return !wasLeaderless && facts.absence.fromAgoMs > facts.earlierLeaderAgoMs + marginMs;
@@ -114,10 +114,10 @@ const toWitness: Objections = {
           fromAgoMs >= absence.fromAgoMs && untilAgoMs <= absence.fromAgoMs - recordMs,
       ),
   'the observer was absent itself': (facts) => {
-    const { goneMs } = timesOf(facts);
+    const { goneWallMs } = timesOf(facts);
     // Its own absence may have been logged much later than it began.
-    const returnedMs = isUnconfirmed(facts) ? facts.wallMs : goneMs;
-    return isExitRecorded(facts.exits, facts.absence.observer, { goneMs, returnedMs });
+    const returnedWallMs = isUnconfirmed(facts) ? facts.wallMs : goneWallMs;
+    return isExitRecorded(facts.exits, facts.absence.observer, { goneWallMs, returnedWallMs });
   },
   // A server that was paused has itself as alive all the time. If the agent confirms the absence, the server was cut off.
   'another server saw it alive all the time': ({ absence, answers, uptimeMs }) =>
@@ -183,7 +183,10 @@ function timesToWrite(facts: AbsenceFacts) {
     // The server that saw the node all the time may have been cut off itself, so a long outage is kept.
     const storedAgoMs = facts.earlierRuns.map(({ untilAgoMs }) => untilAgoMs);
     const crashedMs = storedAgoMs.length === 0 ? startedMs : crashedByMs(Math.min(...storedAgoMs));
-    return { goneMs: Math.min(startedMs, Math.max(times.goneMs, crashedMs)), returnedMs: startedMs };
+    return {
+      goneWallMs: Math.min(startedMs, Math.max(times.goneWallMs, crashedMs)),
+      returnedWallMs: startedMs,
+    };
   }
   // The observer was cut off before the crash.
   const run = facts.earlierRuns.find(
@@ -191,12 +194,15 @@ function timesToWrite(facts: AbsenceFacts) {
       fromAgoMs > absence.fromAgoMs && untilAgoMs < absence.fromAgoMs - transitMs,
   );
   if (run === undefined) return times;
-  return { ...times, goneMs: Math.min(times.returnedMs, crashedByMs(run.untilAgoMs)) };
+  return { ...times, goneWallMs: Math.min(times.returnedWallMs, crashedByMs(run.untilAgoMs)) };
 }
 
 function timesOf(facts: AbsenceFacts) {
   const { absence, wallMs } = facts;
-  return { goneMs: timeOf(absence.fromAgoMs, wallMs), returnedMs: timeOf(returnedAgoMs(facts), wallMs) };
+  return {
+    goneWallMs: timeOf(absence.fromAgoMs, wallMs),
+    returnedWallMs: timeOf(returnedAgoMs(facts), wallMs),
+  };
 }
 
 /** Old gossip can show a node as alive while it is down. It has not returned before the next start of its agent. */

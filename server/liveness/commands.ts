@@ -48,7 +48,7 @@ export function exitCommand(facts: RowFacts): CommandBody {
   const exits = currentExits(facts);
   // The latest, because a member that was cut off has seen the node as failed for too long.
   const agoMs = Math.min(...exits.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
-  const late = Number.isFinite(agoMs) ? { observedMs: timeOf(agoMs, wallMs) } : {};
+  const late = Number.isFinite(agoMs) ? { observedWallMs: timeOf(agoMs, wallMs) } : {};
   if (hasLeft(facts, exits)) return { ...leaveCommand(row, 'leave'), ...late };
   return { ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)), ...late };
 }

@@ -167,12 +167,12 @@ export class Liveness {
   }
 
   #isExpired({ name, id, life }: NodeRow): boolean {
-    const { elapsedMs, limits, state } = this.#context;
+    const { clusterMs, limits, state } = this.#context;
     const { nodeExits, outages, servers } = state();
     const exit = nodeExits.get(name);
     // Most of the nodes that failed in an outage return after it.
     if (exit?.life !== life || servers.has(id) || outages.size > 0) return false;
-    return elapsedMs() - exit.elapsedMs >= (limits.reconnectTimeoutMs ?? defaults.reconnectTimeoutMs);
+    return clusterMs() - exit.clusterMs >= (limits.reconnectTimeoutMs ?? defaults.reconnectTimeoutMs);
   }
 
   #isRunning(node: string): boolean {

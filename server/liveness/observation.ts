@@ -4,8 +4,8 @@ import type { GossipMember } from '../gossip-view.ts';
 
 /** An entry of the member list of `observer`. */
 export function observationOf(member: GossipMember, observer: string, wallMs: number): Observation {
-  const { name: node, id: nodeId, incarnation, state, sinceMs, exitReason } = member;
-  const fromAgoMs = Math.max(0, Math.round(wallMs - sinceMs));
+  const { name: node, id: nodeId, incarnation, state, sinceWallMs, exitReason } = member;
+  const fromAgoMs = Math.max(0, Math.round(wallMs - sinceWallMs));
   const source =
     exitReason === undefined
       ? { observer, evidence: null }

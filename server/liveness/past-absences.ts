@@ -27,7 +27,7 @@ export class PastAbsences {
     const { events } = context.state();
     this.#context = context;
     this.#sinceMs = context.clock.nowMs();
-    this.#earlierLeaderMs = events.timeMs;
+    this.#earlierLeaderMs = events.wallMs;
   }
 
   /** Resolves when all new absences are in the log. Rejects when the agent or too many servers do not answer, or this one is no longer the leader. */

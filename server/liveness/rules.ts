@@ -248,7 +248,7 @@ function isBackButSlow(facts: RowFacts): boolean {
 }
 
 function isMemberNewer({ member, wallMs, rowAgoMs }: RowFacts): boolean {
-  return member !== undefined && wallMs - member.sinceMs <= rowAgoMs;
+  return member !== undefined && wallMs - member.sinceWallMs <= rowAgoMs;
 }
 
 function lateEvidence(facts: RowFacts): unknown {

@@ -53,9 +53,9 @@ export class NotifyCore {
   /** Raft index at the last call of `reconcile`. */
   #index = 0;
   /** Cluster times of the last call of `reconcile` and of the next one. */
-  #reconciledMs = -never;
-  #dueMs = 0;
-  #pausedUntilMs = 0;
+  #reconciledClusterMs = -never;
+  #dueClusterMs = 0;
+  #pausedUntilClusterMs = 0;
 
   /** Continues from the records of the last leader. */
   constructor(options: CoreOptions, now: Now) {
@@ -80,7 +80,7 @@ export class NotifyCore {
 
   /** The records to write to Raft, or null. `deliveries.saved` has to be called when that is done, before the next `run`. */
   run(now: Now): readonly RecordBatch[] | null {
-    if (this.#reconcileMs() <= now.elapsedMs) this.#reconcile(now);
+    if (this.#reconcileClusterMs() <= now.clusterMs) this.#reconcile(now);
     this.deliveries.combine(now);
     const position: Position = { offset: this.#offset, sequence: this.deliveries.sequence };
     if (!this.#changes.isEmpty) this.#changes.put('position', position);
@@ -93,10 +93,10 @@ export class NotifyCore {
   }
 
   /** When `run` or `deliveries.toSend` have something to do, in cluster time. */
-  dueMs(now: Now): number {
+  dueClusterMs(now: Now): number {
     return this.#changes.isEmpty
-      ? Math.min(this.#reconcileMs(), this.deliveries.dueMs(now), now.elapsedMs + pollMs)
-      : now.elapsedMs;
+      ? Math.min(this.#reconcileClusterMs(), this.deliveries.dueClusterMs(now), now.clusterMs + pollMs)
+      : now.clusterMs;
   }
 
   status(): ReceiverStatus[] {
@@ -107,20 +107,27 @@ export class NotifyCore {
     }));
   }
 
-  #reconcileMs(): number {
+  #reconcileClusterMs(): number {
     const { events, index } = this.#options.state();
-    const dueMs = Math.min(this.#dueMs, index === this.#index ? never : this.#reconciledMs + pollMs);
-    return Math.max(events.last === this.#offset ? dueMs : 0, this.#pausedUntilMs);
+    const dueClusterMs = Math.min(
+      this.#dueClusterMs,
+      index === this.#index ? never : this.#reconciledClusterMs + pollMs,
+    );
+    return Math.max(events.last === this.#offset ? dueClusterMs : 0, this.#pausedUntilClusterMs);
   }
 
   #reconcile(now: Now): void {
     const { config, logId } = this.#options;
     const state = this.#options.state();
     const problems = listProblems(state, now);
-    const previous = { atMs: this.#reconciledMs, offset: this.#offset, sequence: this.deliveries.sequence };
+    const previous = {
+      atClusterMs: this.#reconciledClusterMs,
+      offset: this.#offset,
+      sequence: this.deliveries.sequence,
+    };
     const before = this.#notified;
     const input = { problems, state, config, receivers: this.#receivers, logId, now, previous };
-    const { notified, notices, refreshes, dueMs } = reconcile(input, before);
+    const { notified, notices, refreshes, dueClusterMs } = reconcile(input, before);
     this.#changes.putDifference('incident', before.incident, notified.incident, isSaved);
     for (const notice of notices) this.deliveries.add(notice, now);
     for (const notice of refreshes)
@@ -130,11 +137,11 @@ export class NotifyCore {
     this.#notified = notified;
     this.#offset = state.events.last;
     this.#index = state.index;
-    this.#reconciledMs = now.elapsedMs;
-    this.#dueMs = dueMs;
+    this.#reconciledClusterMs = now.clusterMs;
+    this.#dueClusterMs = dueClusterMs;
     const count = notified.progress.size + problems.length * pause.endedWeight;
     const pauseMs = Math.min((count - pause.fromProblems) * pause.perProblemMs, pause.maxMs);
-    this.#pausedUntilMs = now.elapsedMs + pauseMs;
+    this.#pausedUntilClusterMs = now.clusterMs + pauseMs;
   }
 }
 

@@ -91,7 +91,7 @@ export class Deliveries {
         incident,
         lane: summaryLane,
         number: 1,
-        createdMs: now.wallMs,
+        createdWallMs: now.wallMs,
       };
       if (notice.total > 0) this.add(notice, now);
       outbox.drop(summary.replaced);
@@ -107,7 +107,7 @@ export class Deliveries {
   /** What to send now. */
   toSend(now: Now): Attempt[] {
     const attempts = [...this.outboxes.values()].flatMap((outbox) =>
-      outbox.take(now.elapsedMs, this.#savedSequence),
+      outbox.take(now.clusterMs, this.#savedSequence),
     );
     return attempts.filter((attempt) => {
       const start = this.#failedStartOf(attempt.notice)?.result;
@@ -121,10 +121,10 @@ export class Deliveries {
   /** The answer of the receiver, or why there was none. */
   settle(attempt: Attempt, title: string, result: DeliveryResult, now: Now): void {
     const outcome =
-      this.outboxes.get(attempt.notice.receiver)?.settle(attempt, result, now.elapsedMs) ?? 'retry';
+      this.outboxes.get(attempt.notice.receiver)?.settle(attempt, result, now.clusterMs) ?? 'retry';
     if (outcome === 'retry' || attempt.isRefresh) return;
     const detail = result.kind === 'delivered' ? result.detail : result.reason;
-    this.#finish(attempt.notice, { title, detail, result: outcome, atMs: now.wallMs });
+    this.#finish(attempt.notice, { title, detail, result: outcome, atWallMs: now.wallMs });
   }
 
   /** Sends failed notifications again, in order. Returns their number. */
@@ -142,14 +142,14 @@ export class Deliveries {
   }
 
   /** When `toSend` may return something, in cluster time. */
-  dueMs({ elapsedMs }: Now): number {
-    return earliest(this.outboxes.values(), (outbox) => outbox.dueMs(elapsedMs));
+  dueClusterMs({ clusterMs }: Now): number {
+    return earliest(this.outboxes.values(), (outbox) => outbox.dueClusterMs(clusterMs));
   }
 
   status(): Array<Omit<ReceiverStatus, 'openIncidents'>> {
-    return [...this.outboxes].map(([name, { count: waiting, oldestMs, isUnreachable, lastError }]) => {
+    return [...this.outboxes].map(([name, { count: waiting, oldestWallMs, isUnreachable, lastError }]) => {
       const { delivered, failed } = this.#receivers.get(name)!;
-      return { name, delivered, failed, waiting, oldestMs, reachable: !isUnreachable, lastError };
+      return { name, delivered, failed, waiting, oldestWallMs, reachable: !isUnreachable, lastError };
     });
   }
 
@@ -165,12 +165,12 @@ export class Deliveries {
       title: summaryOf(notice),
       detail: unknownReceiver,
       result: 'failed',
-      atMs: now.wallMs,
+      atWallMs: now.wallMs,
     });
     this.#options.onUnknownReceiver?.(notice.receiver);
   }
 
-  #finish(notice: Notice, end: Pick<RecentNotification, 'title' | 'detail' | 'result' | 'atMs'>): void {
+  #finish(notice: Notice, end: Pick<RecentNotification, 'title' | 'detail' | 'result' | 'atWallMs'>): void {
     const { sequence, receiver, incident, number, kind } = notice;
     this.#changes.remove(noticeKey(sequence), unitOf(notice));
     const recent: RecentNotification = { sequence, receiver, incident, number, kind, ...end };

@@ -33,7 +33,7 @@ export function notificationsOf(
   now: Now,
   namesParents = false,
 ): (problem: Problem) => ProblemNotifications {
-  const previous = { atMs: now.elapsedMs, offset: state.events.last, sequence: 0 };
+  const previous = { atClusterMs: now.clusterMs, offset: state.events.last, sequence: 0 };
   const routing = config?.receivers.length ? config : { routes: [], outage: outageDefaults };
   const input = { state, problems, config: routing, receivers: [], logId: '', now, previous };
   const pass = new Pass(input, notifiedOf(state.notify));
@@ -109,7 +109,7 @@ function withheldOf(
     };
   pass.progress.set(problem.id, progressOf(pass, problem)!);
   const texts = delayed.map(({ receiver }) => {
-    const leftMs = readyMsOf(pass, problem, receiver, problem.severity) - pass.now.elapsedMs;
+    const leftMs = readyMsOf(pass, problem, receiver, problem.severity) - pass.now.clusterMs;
     if (leftMs === never) return `${receiver} if it fails again`;
     return leftMs > 0
       ? `${receiver} in ${durationText(leftMs)}`

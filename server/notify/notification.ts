@@ -17,9 +17,9 @@ export interface Alert {
   /** Output of the check, or the evidence for the failed node in one sentence. */
   readonly output: string;
   /** Start of the problem, Unix milliseconds. */
-  readonly sinceMs: number;
+  readonly sinceWallMs: number;
   /** End of the problem, Unix milliseconds; null while it lasts. */
-  readonly resolvedMs: number | null;
+  readonly resolvedWallMs: number | null;
   /** Labels of the check, and `datacenter`. */
   readonly labels: Readonly<Record<string, string>>;
   /** Offset of the event in the event log. */

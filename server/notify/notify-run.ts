@@ -26,7 +26,7 @@ export interface NotifyRunPorts {
   readonly events: Pick<EventLog, 'logId' | 'onAppend'>;
   state(): Readonly<State>;
   /** Time of the cluster in milliseconds. */
-  elapsedMs(): number;
+  clusterMs(): number;
   /** Rejects with an `ExpectedError` when this server is no longer the leader. */
   propose(body: CommandBody): Promise<unknown>;
 }
@@ -203,13 +203,13 @@ export class NotifyRun {
 
   async #wait(core: NotifyCore): Promise<void> {
     const now = this.#now();
-    const waitMs = this.#ending === null ? core.dueMs(now) - now.elapsedMs : retryMs;
+    const waitMs = this.#ending === null ? core.dueClusterMs(now) - now.clusterMs : retryMs;
     // At least 1 ms, because the time of the cluster has no fractions.
     await this.#wake.wait(Math.max(1, waitMs), this.#stopped.signal);
   }
 
   #now(): Now {
-    return { elapsedMs: this.#ports.elapsedMs(), wallMs: this.#ports.clock.wallMs() };
+    return { clusterMs: this.#ports.clusterMs(), wallMs: this.#ports.clock.wallMs() };
   }
 }
 

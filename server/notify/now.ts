@@ -1,7 +1,7 @@
 /** The current time, which the core gets from outside. */
 export interface Now {
   /** Cluster time in milliseconds, for deadlines. It does not jump when a clock is set. */
-  readonly elapsedMs: number;
+  readonly clusterMs: number;
   /** Unix milliseconds, for texts and silences. */
   readonly wallMs: number;
 }

@@ -17,7 +17,7 @@ export interface Attempt {
 interface Waiting extends Attempt {
   attempts: number;
   /** Time of the cluster before which it is not sent again. */
-  notBeforeMs: number;
+  notBeforeClusterMs: number;
   isSending: boolean;
 }
 
@@ -63,12 +63,12 @@ export class Outbox {
   /** Their lanes; at most `sendingMax`. */
   readonly #failedLanes = new Set<string>();
   /** Cluster time of the next attempt while the receiver is unreachable. */
-  #probeAtMs = 0;
+  #probeAtClusterMs = 0;
   /** Cluster time at which `Retry-After` ends. */
-  #retryAfterMs = 0;
+  #retryAfterClusterMs = 0;
   #lastError = '';
   /** Cluster time of the newest success. */
-  #succeededMs = Number.NEGATIVE_INFINITY;
+  #succeededClusterMs = Number.NEGATIVE_INFINITY;
 
   /** `backlog`: number of notices from which they are combined; infinite if they never are. */
   constructor(random: () => number, backlog: number) {
@@ -125,8 +125,8 @@ export class Outbox {
   }
 
   /** Unix milliseconds of the oldest notice; null when none waits. */
-  get oldestMs(): number | null {
-    const times = [...this.#lanes.values()].map(([first]) => first!.notice.createdMs);
+  get oldestWallMs(): number | null {
+    const times = [...this.#lanes.values()].map(([first]) => first!.notice.createdWallMs);
     return times.length === 0 ? null : times.reduce((a, b) => Math.min(a, b));
   }
 
@@ -146,19 +146,19 @@ export class Outbox {
   #add(notice: Notice, isRefresh: boolean): void {
     const lane = this.#lanes.get(notice.lane) ?? [];
     this.#lanes.set(notice.lane, lane);
-    lane.push({ notice, isRefresh, attempts: 0, notBeforeMs: 0, isSending: false });
+    lane.push({ notice, isRefresh, attempts: 0, notBeforeClusterMs: 0, isSending: false });
     if (!isRefresh && isUrgent(notice)) this.#urgent.add(lane);
     this.#isCombined = false;
     this.#count += 1;
   }
 
   /** The notices to send now, up to the sequence `savedSequence`; each has to be answered with `settle`. */
-  take(nowMs: number, savedSequence: number): Attempt[] {
+  take(nowClusterMs: number, savedSequence: number): Attempt[] {
     const taken: Attempt[] = [];
     const max = this.#sendingMax;
-    if (nowMs < this.#pausedUntilMs || this.#sending >= max) return taken;
+    if (nowClusterMs < this.#pausedUntilClusterMs || this.#sending >= max) return taken;
     for (const [first] of this.#byPriority()) {
-      if (first === undefined || first.isSending || nowMs < first.notBeforeMs) continue;
+      if (first === undefined || first.isSending || nowClusterMs < first.notBeforeClusterMs) continue;
       if (first.notice.sequence > savedSequence) continue;
       first.isSending = true;
       this.#sending += 1;
@@ -173,7 +173,7 @@ export class Outbox {
     yield* this.#lanes.values();
   }
 
-  settle({ notice }: Attempt, result: DeliveryResult, nowMs: number): Outcome {
+  settle({ notice }: Attempt, result: DeliveryResult, nowClusterMs: number): Outcome {
     const lane = this.#lanes.get(notice.lane) ?? [];
     const [first] = lane;
     if (first?.notice !== notice) return 'retry';
@@ -181,44 +181,44 @@ export class Outbox {
     this.#sending -= 1;
     if (result.kind === 'retry' && result.accepted !== undefined) {
       first.attempts += 1;
-      first.notBeforeMs = nowMs + this.#backOff(first.attempts);
-      this.#noteAnswer(result.reason, nowMs);
+      first.notBeforeClusterMs = nowClusterMs + this.#backOff(first.attempts);
+      this.#noteAnswer(result.reason, nowClusterMs);
       if (first.attempts < partialAttemptsMax || lane.length === 1) return 'retry';
     } else if (result.kind === 'retry') {
-      this.#retry(first, result, nowMs);
+      this.#retry(first, result, nowClusterMs);
       // The other lanes come first, because the receiver may refuse only this notice.
       this.#lanes.delete(notice.lane);
       this.#lanes.set(notice.lane, lane);
       if (this.#urgent.delete(lane) && this.#refusal !== null) this.#urgent.add(lane);
       if (!first.isRefresh) return 'retry';
     } else {
-      this.#noteAnswer(result.kind === 'rejected' ? result.reason : (result.warning ?? ''), nowMs);
+      this.#noteAnswer(result.kind === 'rejected' ? result.reason : (result.warning ?? ''), nowClusterMs);
     }
     this.#remove(lane, notice.lane);
     return result.kind === 'delivered' ? 'delivered' : 'failed';
   }
 
   /** When `take` may return something, in time of the cluster. */
-  dueMs(nowMs: number): number {
+  dueClusterMs(nowClusterMs: number): number {
     if (this.#count === 0 || this.#sending >= this.#sendingMax) return Number.POSITIVE_INFINITY;
-    if (this.#pausedUntilMs > nowMs) return this.#pausedUntilMs;
+    if (this.#pausedUntilClusterMs > nowClusterMs) return this.#pausedUntilClusterMs;
     let due = Number.POSITIVE_INFINITY;
     for (const [first] of this.#lanes.values()) {
-      if (first !== undefined && !first.isSending) due = Math.min(due, first.notBeforeMs);
+      if (first !== undefined && !first.isSending) due = Math.min(due, first.notBeforeClusterMs);
     }
     return due;
   }
 
-  get #pausedUntilMs(): number {
-    return Math.max(this.#probeAtMs, this.#retryAfterMs);
+  get #pausedUntilClusterMs(): number {
+    return Math.max(this.#probeAtClusterMs, this.#retryAfterClusterMs);
   }
 
   /** A rejection is an answer too: the receiver is reachable. */
-  #noteAnswer(error: string, nowMs: number): void {
+  #noteAnswer(error: string, nowClusterMs: number): void {
     this.#failures = 0;
-    this.#succeededMs = nowMs;
+    this.#succeededClusterMs = nowClusterMs;
     this.#failedLanes.clear();
-    this.#probeAtMs = 0;
+    this.#probeAtClusterMs = 0;
     this.#lastError = error;
     if (this.#refusal === 'unauthorized') this.#refusal = null;
   }
@@ -226,7 +226,7 @@ export class Outbox {
   #retry(
     waiting: Waiting,
     { reason, afterMs, unauthorized, rateLimited }: Extract<DeliveryResult, { kind: 'retry' }>,
-    nowMs: number,
+    nowClusterMs: number,
   ): void {
     this.#refusal = rateLimited ? 'rateLimited' : null;
     if (unauthorized) this.#refusal = 'unauthorized';
@@ -235,19 +235,19 @@ export class Outbox {
     if (this.#failedLanes.size < sendingMax) this.#failedLanes.add(waiting.notice.lane);
     this.#lastError =
       afterMs === undefined ? reason : `${reason} (Retry-After: ${Math.ceil(afterMs / 1_000)} s)`;
-    const isWorking = nowMs - this.#succeededMs < retryMs.max;
-    waiting.notBeforeMs =
-      nowMs + this.#backOff(waiting.attempts, isWorking ? workingRetryMsMax : retryMs.max);
+    const isWorking = nowClusterMs - this.#succeededClusterMs < retryMs.max;
+    waiting.notBeforeClusterMs =
+      nowClusterMs + this.#backOff(waiting.attempts, isWorking ? workingRetryMsMax : retryMs.max);
     // What the receiver asks for is meant for all requests.
-    if (afterMs !== undefined) this.#retryAfterMs = nowMs + afterMs;
+    if (afterMs !== undefined) this.#retryAfterClusterMs = nowClusterMs + afterMs;
     if (!this.#isProbing) return;
     const pauseMs =
       this.#refusal === null
         ? this.#backOff(this.#failures - probingAfter + 1)
         : this.#backOff(this.#failures, refusedRetryMsMax[this.#refusal]);
-    this.#probeAtMs = nowMs + pauseMs;
+    this.#probeAtClusterMs = nowClusterMs + pauseMs;
     // The pause of the receiver replaces those of its notices.
-    waiting.notBeforeMs = 0;
+    waiting.notBeforeClusterMs = 0;
   }
 
   /** Doubles with each attempt; between half of it and all of it, so that not everything is sent at the same moment. */

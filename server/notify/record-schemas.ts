@@ -27,11 +27,11 @@ const notice = z.object({
   note: text.optional(),
   context: text.optional(),
   open: z.object(content).optional(),
-  createdMs: number,
+  createdWallMs: number,
 } satisfies ShapeOf<Notice>);
 
 const recent = z.object({
-  atMs: number,
+  atWallMs: number,
   receiver: text,
   incident: text,
   number,
@@ -61,24 +61,24 @@ const problem = z.object({
   output: text,
   offset: number,
   severityOffset: number,
-  sinceMs: number,
-  criticalSinceMs: number.nullable(),
+  sinceWallMs: number,
+  criticalSinceWallMs: number.nullable(),
   failingMs: number,
   criticalMs: number,
   earlierMs: number,
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
   isStarting: flag,
-  startPeriodUntilMs: number.nullable(),
+  startPeriodUntilWallMs: number.nullable(),
   isMarked: flag,
   causes: list(text),
-  ended: z.object({ atMs: number, status: text, output: text }).nullable(),
+  ended: z.object({ atWallMs: number, status: text, output: text }).nullable(),
 } satisfies ShapeOf<Problem>);
 
 const due = z.object({
   receiver: text,
   severity,
   severityOffset: number,
-  atMs: number,
+  atClusterMs: number,
   isNotified: flag,
 } satisfies ShapeOf<Due>);
 
@@ -86,14 +86,14 @@ const progress = z.object({
   severity: severity.nullable(),
   suppressedBy: text.nullable() as z.ZodType<Progress['suppressedBy']>,
   isAcknowledged: flag,
-  releasedMs: number.nullable(),
+  releasedClusterMs: number.nullable(),
   parent: text,
   due: list(due),
   ended: problem.nullable(),
 } satisfies ShapeOf<Progress>);
 
 const position = z.object({ offset: number, sequence: number } satisfies ShapeOf<Position>);
-const flap = z.object({ atMs: number, samples: number, flapping: flag } satisfies ShapeOf<Flap>);
+const flap = z.object({ atClusterMs: number, samples: number, flapping: flag } satisfies ShapeOf<Flap>);
 const failed = z.object({ notice, result: recent } satisfies ShapeOf<FailedNotice>);
 const receiver = z.object({
   delivered: number,

@@ -42,7 +42,7 @@ export interface Notice {
   readonly context?: string;
   readonly open?: Pick<Notice, 'severity' | 'alerts' | 'total'>;
   /** Unix milliseconds. */
-  readonly createdMs: number;
+  readonly createdWallMs: number;
 }
 
 export interface FailedNotice {

@@ -8,9 +8,9 @@ const searchMs = 15 * 24 * 60 * minuteMs;
 /** A time in which the route applies throughout, or not at all. */
 interface Period {
   readonly active: boolean;
-  readonly fromMs: number;
+  readonly fromWallMs: number;
   /** Null: it never ends. */
-  readonly untilMs: number | null;
+  readonly untilWallMs: number | null;
 }
 
 /** Converting to a time zone is slow, and is asked for each problem. */
@@ -22,25 +22,25 @@ export function isActive(hours: RouteHours | null, wallMs: number): boolean {
 
 function periodAt(hours: RouteHours, wallMs: number): Period {
   const last = lastPeriods.get(hours);
-  if (last !== undefined && last.fromMs <= wallMs && wallMs < (last.untilMs ?? Infinity)) return last;
+  if (last !== undefined && last.fromWallMs <= wallMs && wallMs < (last.untilWallMs ?? Infinity)) return last;
   const period = findPeriod(hours, Math.floor(wallMs / minuteMs) * minuteMs);
   lastPeriods.set(hours, period);
   return period;
 }
 
-function findPeriod(hours: RouteHours, fromMs: number): Period {
+function findPeriod(hours: RouteHours, fromWallMs: number): Period {
   const localTime = localTimeIn(hours.timezone);
   const limits = hours.ranges.flatMap(({ from, to }) => [from, to]);
-  const active = includes(hours, localTime(fromMs));
-  for (let atMs = fromMs; atMs < fromMs + searchMs; ) {
-    const time = localTime(atMs);
-    if (includes(hours, time) !== active) return { active, fromMs, untilMs: atMs };
+  const active = includes(hours, localTime(fromWallMs));
+  for (let atWallMs = fromWallMs; atWallMs < fromWallMs + searchMs; ) {
+    const time = localTime(atWallMs);
+    if (includes(hours, time) !== active) return { active, fromWallMs, untilWallMs: atWallMs };
     // Days begin, and daylight saving time changes, at a full quarter of an hour.
     const nextQuarter = time.minute - (time.minute % 15) + 15;
-    atMs +=
+    atWallMs +=
       (Math.min(nextQuarter, ...limits.filter((limit) => limit > time.minute)) - time.minute) * minuteMs;
   }
-  return { active, fromMs, untilMs: null };
+  return { active, fromWallMs, untilWallMs: null };
 }
 
 interface LocalTime {

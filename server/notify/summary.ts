@@ -36,7 +36,7 @@ export function summarize(waiting: readonly Notice[]): Summary | null {
   const outdated = kept.flatMap(({ alerts }) => alerts).filter((alert) => states.delete(keyOf(alert)));
   if (replaced.length < 2 && outdated.length === 0) return null;
   const rankOf = (alert: Alert) => {
-    if (alert.resolvedMs === null) return alert.status === 'warning' ? 1 : 0;
+    if (alert.resolvedWallMs === null) return alert.status === 'warning' ? 1 : 0;
     return critical.has(keyOf(alert)) ? 2 : 3;
   };
   const alerts = [...states.values()].sort((a, b) => rankOf(a) - rankOf(b)).slice(0, savedAlertsMax);

@@ -51,7 +51,7 @@ const keysPerStep = 1_000;
 /** `wallMs` is the time of the leader in Unix milliseconds. */
 export function usagesOf(state: Readonly<State>, wallMs: number): Record<StateLimitName, Usage> {
   const { acl, fleet, keys } = state;
-  const isValid = ({ expiresMs }: AclToken) => expiresMs === null || expiresMs > wallMs;
+  const isValid = ({ expiresWallMs }: AclToken) => expiresWallMs === null || expiresWallMs > wallMs;
   const checksOfTarget = ({ name }: FleetRow) =>
     state.catalog.checksOf(name).filter(({ id }) => !isReservedCheckId(id)).length;
   const definitions = () => fleetKinds.flatMap((kind) => [...fleet[kind].values()]);

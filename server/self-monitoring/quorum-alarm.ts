@@ -34,7 +34,7 @@ export interface QuorumAlarmOptions {
   isWaiting(): boolean;
 }
 
-type Loss = Pick<Notice, 'incident' | 'alerts' | 'total' | 'createdMs' | 'context'>;
+type Loss = Pick<Notice, 'incident' | 'alerts' | 'total' | 'createdWallMs' | 'context'>;
 type Kind = 'quorum_lost' | 'quorum_back';
 
 const checkMs = 2_500;
@@ -131,7 +131,7 @@ export class QuorumAlarm {
     // All servers use the same incident, and an open one goes on, so that one `quorum_back` ends it.
     const incident = this.#loss?.incident ?? `quorum-0-0-0-${index}`;
     const context = `Server ${this.#name()} has stopped: it ${text}`;
-    this.#loss = { incident, alerts: [], total: 0, createdMs: clock.wallMs(), context };
+    this.#loss = { incident, alerts: [], total: 0, createdWallMs: clock.wallMs(), context };
     const names = notify.config()?.onQuorumLoss.filter((name) => !notified.includes(name)) ?? [];
     const sent = names.map(async (name) => {
       const failure = await this.#attempt(name, 'quorum_lost', `/entry-${index}`).catch(messageOf);
@@ -149,7 +149,7 @@ export class QuorumAlarm {
         incident: alarm.incident,
         alerts: [],
         total: 0,
-        createdMs: this.#options.clock.wallMs(),
+        createdWallMs: this.#options.clock.wallMs(),
       };
       if (alarm.incident === this.#loss.incident) this.#notified.add(alarm.receiver);
       else void this.#saved.remove(alarm);
@@ -216,7 +216,7 @@ export class QuorumAlarm {
   /** The servers that are down are the usual cause. */
   #describe(cause?: string): Loss {
     const { gossip, consensus, clock, isWaiting } = this.#options;
-    const createdMs = clock.wallMs();
+    const createdWallMs = clock.wallMs();
     const alerts = gossip
       .members()
       .filter((member) => member.server !== null && !isReachable(member))
@@ -230,8 +230,8 @@ export class QuorumAlarm {
           member.exitReason ||
           (member.state === 'failed' ? `${this.#name()} cannot reach ${member.name}` : ''),
         offset: 0,
-        sinceMs: Math.min(member.sinceMs, createdMs),
-        resolvedMs: null,
+        sinceWallMs: Math.min(member.sinceWallMs, createdWallMs),
+        resolvedWallMs: null,
         labels: { datacenter: member.datacenter },
       }));
     const { commit, term } = consensus.raftNode.status();
@@ -240,7 +240,7 @@ export class QuorumAlarm {
     const period = this.#progress?.period ?? ownPeriod;
     // A server that is cut off twice must not repeat a key.
     const incident =
-      period === this.#lastPeriod ? `quorum-${period}-${Math.round(createdMs)}` : `quorum-${period}`;
+      period === this.#lastPeriod ? `quorum-${period}-${Math.round(createdWallMs)}` : `quorum-${period}`;
     this.#lastPeriod = period;
     const advice =
       'All servers are alive in gossip. Check their disks, and the firewall and the MTU between their RPC ports.';
@@ -249,7 +249,7 @@ export class QuorumAlarm {
       (isWaiting()
         ? `Server ${this.#name()} has started and cannot reach enough other servers for a quorum. Start them. If they run and reach each other, they still notify failures.`
         : `${this.#describeMinority()} ${alerts.length === 0 ? advice : ''}`.trim());
-    return { incident, alerts, total: alerts.length, createdMs, context };
+    return { incident, alerts, total: alerts.length, createdWallMs, context };
   }
 
   /** A server cannot tell a stopped majority from one that works without it. '' if the silent servers are no majority. */

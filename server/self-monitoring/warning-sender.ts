@@ -60,12 +60,12 @@ export class WarningSender {
     let pauseMs = 0;
     for (const warning of [...state().serverWarnings.values()]) {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
-      const isOpen = warning.endedMs === null;
+      const isOpen = warning.endedWallMs === null;
       if (sent === 2 || (sent === 1 && isOpen && !isRefreshDue) || this.#signal.aborted) continue;
       if (
         warning.kind === 'config' &&
         sent === 0 &&
-        (warning.endedMs ?? clock.wallMs()) - warning.sinceMs < configDelayMs
+        (warning.endedWallMs ?? clock.wallMs()) - warning.sinceWallMs < configDelayMs
       ) {
         if (!isOpen) await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: 2 });
         continue;
@@ -94,15 +94,15 @@ export class WarningSender {
       events: { logId },
       datacenter,
     } = this.#leader;
-    const { offset, sinceMs } = warning;
+    const { offset, sinceWallMs } = warning;
     const isEnd = number === 2;
     const severity = severityOf(warning);
     const alert: Alert = {
       ...namesOf(warning),
       status: isEnd ? 'passing' : severity,
       output: isEnd ? '' : warning.output,
-      sinceMs,
-      resolvedMs: isEnd ? warning.endedMs : null,
+      sinceWallMs,
+      resolvedWallMs: isEnd ? warning.endedWallMs : null,
       labels: { datacenter },
       offset,
     };
@@ -116,7 +116,7 @@ export class WarningSender {
       severity,
       alerts: [alert],
       total: 1,
-      createdMs: alert.resolvedMs ?? sinceMs,
+      createdWallMs: alert.resolvedWallMs ?? sinceWallMs,
     } as const;
     return notificationOf(notice, config, { logId, linkKey: '', path: '/ui/events' });
   }

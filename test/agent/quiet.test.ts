@@ -72,7 +72,7 @@ test('5,000 passing checks with changing outputs cause no Raft entry in ten minu
   expect(leader.consensus.fsm.state.catalog.checksOf('web-1')).toHaveLength(checkCount + 1);
 
   const lastIndex = leader.raft!.lastIndex;
-  const comparedAtMs = sync.status().comparedAtMs ?? 0;
+  const comparedAtMs = sync.status().comparedAtWallMs ?? 0;
   const runs = kinds.starts.length;
   for (let minute = 0; minute < 10; minute++) {
     kinds.output = `output of minute ${minute}`;
@@ -80,7 +80,7 @@ test('5,000 passing checks with changing outputs cause no Raft entry in ten minu
   }
   expect(kinds.starts.length - runs).toBeGreaterThanOrEqual(5 * checkCount);
   expect(parts.services.checks()[0]!.output).toContain('output of minute');
-  expect(sync.status().comparedAtMs).toBeGreaterThan(comparedAtMs);
+  expect(sync.status().comparedAtWallMs).toBeGreaterThan(comparedAtMs);
   expect(leader.raft!.lastIndex - lastIndex).toBe(0);
 
   kinds.status = 'critical';

@@ -61,14 +61,19 @@ console.log(
 
 timeSteps('snapshot', encodeState(viewState(cluster.fsm.state)));
 const all = { kind: '', names: [], text: '', offset: 0, limit: null, withIncidents: false } as const;
-const query = { ...all, sinceMs: cluster.timeMs - 30 * 86_400_000, untilMs: null, dayStartsMs: [] };
+const query = {
+  ...all,
+  sinceWallMs: cluster.wallMs - 30 * 86_400_000,
+  untilWallMs: null,
+  dayStartsWallMs: [],
+};
 timeSteps(
   'report',
   readReport(() => [cluster.fsm.state, cluster.now], query, fullAccess),
 );
 
 const next = new AvailabilityHarness();
-next.timeMs = cluster.timeMs + 60_000;
+next.wallMs = cluster.wallMs + 60_000;
 next.fsm.state.events.logId = 'another log';
 next.apply({ kind: 'restore.begin', v: 1, id: 'r' });
 let pieces = 0;

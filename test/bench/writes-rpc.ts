@@ -118,7 +118,7 @@ function transition(revision: number, serial: number): JournalRecord {
   return {
     kind: 'check.status',
     revision,
-    observedAtMs: Date.now(),
+    observedAtWallMs: Date.now(),
     check: `c${revision % checksOfAgent}`,
     status: Math.floor(revision / checksOfAgent) % 2 === 0 ? 'passing' : 'critical',
     output: outputOf(serial),

@@ -143,8 +143,8 @@ describeWithPeers('Alertmanager', [program], () => {
   });
 
   test('the end of an older problem does not end the one that fires now', async () => {
-    const sinceMs = Date.now() - 1_000;
-    await send(config(), { ...firing, alerts: [{ ...alert, sinceMs }] });
+    const sinceWallMs = Date.now() - 1_000;
+    await send(config(), { ...firing, alerts: [{ ...alert, sinceWallMs }] });
     await send(config(), resolved);
     for (const peer of peers) expect(await peer.firing()).toEqual(['critical']);
   });

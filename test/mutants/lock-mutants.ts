@@ -116,8 +116,8 @@ export const lockMutants: readonly Mutant[] = [
     bug: 'a new leader forgets the lock delays',
     locks: 'one holder',
     file: 'server/fsm/kv/state.ts',
-    from: 'return term === now.term && endMs <= now.elapsedMs;',
-    to: 'return term !== 0 && (term !== now.term || endMs <= now.elapsedMs);',
+    from: 'return term === now.term && endMs <= now.clusterMs;',
+    to: 'return term !== 0 && (term !== now.term || endMs <= now.clusterMs);',
   },
   {
     name: 'lock-delay-across-terms',

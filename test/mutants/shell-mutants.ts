@@ -125,7 +125,7 @@ export const shellMutants: readonly Mutant[] = [
     name: 'deduplicate-by-value',
     bug: 'two writes of one client with the same content count as one',
     file: 'server/fsm/fsm.ts',
-    from: 'idempotencyKey === null ? undefined : state.idempotencyKeys.find(idempotencyKey, elapsedMs);',
-    to: 'idempotencyKey === null\n        ? undefined\n        : state.idempotencyKeys.find(Object.assign(idempotencyKey, { key: JSON.stringify(body) }), elapsedMs);',
+    from: 'idempotencyKey === null ? undefined : state.idempotencyKeys.find(idempotencyKey, clusterMs);',
+    to: 'idempotencyKey === null\n        ? undefined\n        : state.idempotencyKeys.find(Object.assign(idempotencyKey, { key: JSON.stringify(body) }), clusterMs);',
   },
 ];

@@ -57,7 +57,7 @@ export class FakeGossip implements GossipView {
       state: 'alive',
       incarnation: 1,
       // Later than every time that a test uses.
-      sinceMs: Number.MAX_SAFE_INTEGER,
+      sinceWallMs: Number.MAX_SAFE_INTEGER,
       server: null,
       ...this.#members.get(name),
       ...fields,

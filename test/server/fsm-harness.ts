@@ -27,18 +27,18 @@ export function membershipOf(voters: readonly string[], learners: readonly strin
 export class FsmHarness {
   readonly fsm = new Fsm({ logId: 'log-1', membership: membershipOf(['id-s1']) });
   readonly events: HealthEvent[] = [];
-  timeMs = startMs;
-  elapsedMs = 0;
+  wallMs = startMs;
+  clusterMs = 0;
   #term = 1;
 
   commit<Body extends CommandBody>(
     body: Body,
     idempotencyKey: IdempotencyKey | null = null,
   ): CommandResultOf<Body['kind']> {
-    this.timeMs += 1000;
-    this.elapsedMs += 1000;
-    const { timeMs, elapsedMs } = this;
-    const data = encodeCommand({ timeMs, elapsedMs, idempotencyKey, body });
+    this.wallMs += 1000;
+    this.clusterMs += 1000;
+    const { wallMs, clusterMs } = this;
+    const data = encodeCommand({ wallMs, clusterMs, idempotencyKey, body });
     return this.#append('command', data) as CommandResultOf<Body['kind']>;
   }
 
@@ -134,7 +134,7 @@ export function turned(
   return {
     kind: 'check.status',
     revision,
-    observedAtMs: startMs + revision,
+    observedAtWallMs: startMs + revision,
     check,
     status,
     output: `run ${revision}`,
@@ -143,5 +143,5 @@ export function turned(
 }
 
 export function put(revision: number, check: OwnCheck): JournalRecord {
-  return { kind: 'check.put', revision, observedAtMs: startMs + revision, check };
+  return { kind: 'check.put', revision, observedAtWallMs: startMs + revision, check };
 }

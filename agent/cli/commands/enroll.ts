@@ -166,7 +166,8 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
   }
   const reason = reasonOf(answer, attempt);
   const validity = await certificateValidity(files, cluster.ca);
-  const isComplete = plan.exists && !files.hasChanged && validity !== null && validity.untilMs > Date.now();
+  const isComplete =
+    plan.exists && !files.hasChanged && validity !== null && validity.untilWallMs > Date.now();
   const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
   // Configuration management repeats the command long after the token has expired.
   if (isEnrolled && isComplete) {

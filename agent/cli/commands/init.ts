@@ -128,8 +128,14 @@ async function writeFiles(
   if (init === null || (await files.clusterId()) === '') {
     const random = hostRandom();
     const joinSecrets = { server: makeJoinSecret(random), client: makeJoinSecret(random) };
-    const isUsable = init !== null && init.expiresMs > Date.now();
-    init = { joinSecrets, expiresMs: Date.now() + joinTokenTtlMs, ...(isUsable && init), host, datacenter };
+    const isUsable = init !== null && init.expiresWallMs > Date.now();
+    init = {
+      joinSecrets,
+      expiresWallMs: Date.now() + joinTokenTtlMs,
+      ...(isUsable && init),
+      host,
+      datacenter,
+    };
     await files.write(paths.init, JSON.stringify(init, null, 2));
   }
   if ((await files.read(paths.ca)) === null) {
@@ -163,8 +169,8 @@ async function printResult(
   const servers = [formatAddress({ host: config.advertise.host, port: config.ports.server })];
   const tokenFor = (role: Role) =>
     formatJoinToken({ role, caFingerprint, servers, secret: init.joinSecrets[role] });
-  const isValid = init.expiresMs > Date.now();
-  const expires = `${new Date(init.expiresMs).toISOString().slice(0, 19)}Z`;
+  const isValid = init.expiresWallMs > Date.now();
+  const expires = `${new Date(init.expiresWallMs).toISOString().slice(0, 19)}Z`;
   const tokens = await tokenAdvice(files, config, 'server', io);
   if (format === 'json') {
     return printJson(io, {

@@ -113,7 +113,7 @@ function sample(
   severity: Notification['severity'],
   io: Io,
 ): Notification {
-  const nowMs = Date.now();
+  const nowWallMs = Date.now();
   const incident = `test-${randomUUID()}`;
   const content = {
     receiver,
@@ -129,8 +129,8 @@ function sample(
         name: 'Sample',
         status: severity === 'info' ? 'passing' : severity,
         output: `${userName(io)} has sent this with \`rollcall notify test ${receiver}\`. Nothing is wrong.`,
-        sinceMs: nowMs,
-        resolvedMs: null,
+        sinceWallMs: nowWallMs,
+        resolvedWallMs: null,
         labels: {},
         offset: 0,
       },
@@ -139,15 +139,15 @@ function sample(
     url: pageUrl,
     ackUrl: '',
   } as const;
-  return withTexts(content, templates, nowMs);
+  return withTexts(content, templates, nowWallMs);
 }
 
-function withTexts(content: Content, templates: Templates, atMs: number): Notification {
+function withTexts(content: Content, templates: Templates, atWallMs: number): Notification {
   return {
     ...content,
     key: `test/${content.receiver}/${content.incident}/${content.number}`,
-    title: renderTitle(content, templates, atMs),
-    text: renderText(content, templates, atMs),
+    title: renderTitle(content, templates, atWallMs),
+    text: renderText(content, templates, atWallMs),
   };
 }
 
@@ -155,9 +155,9 @@ function resolvedSample(
   { title: _, text: __, key: ___, ...before }: Notification,
   templates: Templates,
 ): Notification {
-  const nowMs = Date.now();
-  const alerts = before.alerts.map((alert) => ({ ...alert, status: 'passing', resolvedMs: nowMs }));
-  return withTexts({ ...before, number: 2, kind: 'resolved', alerts }, templates, nowMs);
+  const nowWallMs = Date.now();
+  const alerts = before.alerts.map((alert) => ({ ...alert, status: 'passing', resolvedWallMs: nowWallMs }));
+  return withTexts({ ...before, number: 2, kind: 'resolved', alerts }, templates, nowWallMs);
 }
 
 async function report(

@@ -41,7 +41,7 @@ export function findCluster({ servers, caFingerprint }: JoinToken, waitMs: numbe
       throw new ExpectedError('FOREIGN_CLUSTER', text);
     }
     // Before the certificate is verified, because a wrong clock makes it seem invalid.
-    requireSameTime(server, greeting.nowMs);
+    requireSameTime(server, greeting.nowWallMs);
     const cluster = { ca, datacenter: greeting.datacenter, servers: [...new Set([server, ...servers])] };
     return withServer(server, verifying(cluster), async () => cluster);
   });
@@ -64,8 +64,8 @@ export function requestEnrollment(
   );
 }
 
-function requireSameTime(server: string, serverMs: number): void {
-  const aheadMs = Date.now() - serverMs;
+function requireSameTime(server: string, serverWallMs: number): void {
+  const aheadMs = Date.now() - serverWallMs;
   if (Math.abs(aheadMs) < clockDifferenceMsMax) return;
   const difference = `${shortDuration(Math.abs(aheadMs) + 5_000)} ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
   const text = `the clock of this host is ${difference} that of the server at ${server}, and certificates need the right time: correct the wrong one (timedatectl set-ntp true)`;

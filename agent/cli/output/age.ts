@@ -9,9 +9,9 @@ const units = [
 ] as const;
 
 /** `12m ago`, `3h ago`; '' for an empty or unknown time. A time in the future, of a host with another clock, is `0s ago`. */
-export function ago(time: string | undefined, nowMs = Date.now()): string {
+export function ago(time: string | undefined, nowWallMs = Date.now()): string {
   const ms = Date.parse(time ?? '');
-  return Number.isNaN(ms) ? '' : `${shortDuration(nowMs - ms)} ago`;
+  return Number.isNaN(ms) ? '' : `${shortDuration(nowWallMs - ms)} ago`;
 }
 
 /** One unit, rounded down, such as `12m`. */
@@ -26,16 +26,16 @@ export function timeOrAge(time: string | undefined, display: Display): string {
 }
 
 /** Local time of a person: `20:41:05`, with the date if it is another day. */
-export function clockTime(time: string, nowMs = Date.now()): string {
+export function clockTime(time: string, nowWallMs = Date.now()): string {
   const date = new Date(time);
   const two = (value: number) => String(value).padStart(2, '0');
   const clock = [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(':');
-  if (date.toDateString() === new Date(nowMs).toDateString()) return clock;
+  if (date.toDateString() === new Date(nowWallMs).toDateString()) return clock;
   return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clock}`;
 }
 
 /** `STALE: data of 20:41:05, 25s ago` */
-export function staleSince(readAtMs: number, nowMs = Date.now()): string {
-  const time = new Date(readAtMs).toISOString();
-  return `STALE: data of ${clockTime(time, nowMs)}, ${ago(time, nowMs)}`;
+export function staleSince(readAtWallMs: number, nowWallMs = Date.now()): string {
+  const time = new Date(readAtWallMs).toISOString();
+  return `STALE: data of ${clockTime(time, nowWallMs)}, ${ago(time, nowWallMs)}`;
 }

@@ -71,13 +71,13 @@ export function summaryRow(
 
 /** `···──────█──`: each cell is an equal part of the time. */
 function timeline({ Since, Until, Spans }: ApiHistory): string {
-  const sinceMs = Date.parse(Since);
-  const cellMs = Math.max(1, Date.parse(Until) - sinceMs) / lineWidth;
+  const sinceWallMs = Date.parse(Since);
+  const cellMs = Math.max(1, Date.parse(Until) - sinceWallMs) / lineWidth;
   const badness = new Array<number>(lineWidth).fill(0);
   for (const { Status, From, To } of Spans) {
     const bad = cells.findIndex(([, statuses]) => statuses.includes(Status));
-    const first = Math.floor((Date.parse(From) - sinceMs) / cellMs);
-    const last = Math.ceil((Date.parse(To === '' ? Until : To) - sinceMs) / cellMs) - 1;
+    const first = Math.floor((Date.parse(From) - sinceWallMs) / cellMs);
+    const last = Math.ceil((Date.parse(To === '' ? Until : To) - sinceWallMs) / cellMs) - 1;
     for (let at = Math.max(0, first); at <= Math.min(lineWidth - 1, Math.max(first, last)); at++) {
       badness[at] = Math.max(badness[at]!, bad);
     }

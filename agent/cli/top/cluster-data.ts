@@ -18,7 +18,7 @@ export interface Source<Value> {
   /** The last response; null before the first one. */
   value: Value | null;
   /** Unix milliseconds of that response, or of the start. */
-  readAtMs: number;
+  readAtWallMs: number;
   /** Of the last request; '' if it succeeded. */
   error: string;
 }
@@ -67,7 +67,7 @@ export class ClusterData {
       while (!signal.aborted) {
         const wake = isList ? this.#selection.signal : signal;
         try {
-          Object.assign(source, { value: await read(), readAtMs: Date.now(), error: '' });
+          Object.assign(source, { value: await read(), readAtWallMs: Date.now(), error: '' });
         } catch (error) {
           source.error = messageOf(error);
         }
@@ -93,12 +93,12 @@ export class ClusterData {
   }
 
   /** Why the source is not current, or ''. A request that hangs has no error yet. */
-  problemOf({ error, readAtMs }: Source<unknown>, nowMs: number): string {
-    const isLate = nowMs - readAtMs > this.#intervalMs + responseMsMax;
+  problemOf({ error, readAtWallMs }: Source<unknown>, nowWallMs: number): string {
+    const isLate = nowWallMs - readAtWallMs > this.#intervalMs + responseMsMax;
     return error || (isLate ? `no response from ${this.#api.base}` : '');
   }
 }
 
 function emptySource<Value>(): Source<Value> {
-  return { value: null, readAtMs: Date.now(), error: '' };
+  return { value: null, readAtWallMs: Date.now(), error: '' };
 }

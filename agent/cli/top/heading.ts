@@ -8,14 +8,14 @@ import { type Display, stripControlChars } from '../terminal.ts';
 import type { ClusterData, Source } from './cluster-data.ts';
 
 /** Why the screen may be wrong; empty while the data is current. */
-export function warningsOf(data: ClusterData, shown: Source<unknown>, nowMs: number): string[] {
+export function warningsOf(data: ClusterData, shown: Source<unknown>, nowWallMs: number): string[] {
   const { status, checks, gossip } = data;
   const warnings =
-    status.value?.Leader === '' && data.problemOf(status, nowMs) === '' ? [noLeader(status.value)] : [];
-  const late = [shown, checks, gossip, status].find((source) => data.problemOf(source, nowMs) !== '');
+    status.value?.Leader === '' && data.problemOf(status, nowWallMs) === '' ? [noLeader(status.value)] : [];
+  const late = [shown, checks, gossip, status].find((source) => data.problemOf(source, nowWallMs) !== '');
   if (late === undefined) return warnings;
-  const age = late.value === null ? 'NO DATA' : staleSince(late.readAtMs, nowMs);
-  return [...warnings, `${age}: ${data.problemOf(late, nowMs)}`];
+  const age = late.value === null ? 'NO DATA' : staleSince(late.readAtWallMs, nowWallMs);
+  return [...warnings, `${age}: ${data.problemOf(late, nowWallMs)}`];
 }
 
 function noLeader({ Servers }: ClusterStatus): string {
@@ -24,12 +24,12 @@ function noLeader({ Servers }: ClusterStatus): string {
   return `STALE: ${Servers.length === 0 ? 'no server is known' : reason}: nothing is recorded`;
 }
 
-export function titleLines(data: ClusterData, display: Display, nowMs: number): string[] {
+export function titleLines(data: ClusterData, display: Display, nowWallMs: number): string[] {
   const { status, problems, checks, gossip } = data;
-  const isCurrent = status.value?.Leader !== '' && data.problemOf(problems, nowMs) === '';
+  const isCurrent = status.value?.Leader !== '' && data.problemOf(problems, nowWallMs) === '';
   const summary = isCurrent && problems.value !== null ? summaryOf(problems.value.Counts) : 'unknown';
   const { Agent = '?', Datacenter = '?', Leader = '?' } = status.value ?? {};
-  const time = ` ${clockTime(new Date(nowMs).toISOString(), nowMs)}`;
+  const time = ` ${clockTime(new Date(nowWallMs).toISOString(), nowWallMs)}`;
   const width = display.columns - time.length;
   const title = stripControlChars(`Agent    ${Agent} in ${Datacenter}, leader: ${Leader || 'none'}`);
   return [

@@ -21,7 +21,7 @@ export interface Tab {
   /** Columns that a narrow terminal leaves out. */
   readonly optional?: readonly string[];
   /** Those that match the filter. */
-  rows(data: ClusterData, nowMs: number, filter: string): Row[];
+  rows(data: ClusterData, nowWallMs: number, filter: string): Row[];
   /** Number of rows that match, if `rows` has only the first of them. */
   matching?(data: ClusterData): number | undefined;
 }
@@ -31,7 +31,7 @@ export const tabs: readonly Tab[] = [
     name: 'problems',
     header: ['Status', 'Node', 'Service', 'Check', 'Since', 'Output'],
     matching: ({ problems }) => problems.value?.Matching,
-    rows: ({ problems }, nowMs) =>
+    rows: ({ problems }, nowWallMs) =>
       (problems.value?.Rows ?? []).map(({ Problem: problem }) => ({
         key: problem.ID,
         cells: [
@@ -39,7 +39,7 @@ export const tabs: readonly Tab[] = [
           problem.Node,
           problem.ServiceName,
           problem.CheckName || problem.CheckID,
-          ago(problem.Since, nowMs),
+          ago(problem.Since, nowWallMs),
           firstLine(outputOf(problem)),
         ],
         details: () => `${notifiedText(problem)}\n\n${outputOf(problem)}`,
@@ -50,12 +50,12 @@ export const tabs: readonly Tab[] = [
     optional: ['Service'],
     header: ['Status', 'Node', 'Service', 'Check', 'Since', 'Output'],
     matching: ({ checks }) => checks.value?.Matching,
-    rows: ({ checks }, nowMs) =>
+    rows: ({ checks }, nowWallMs) =>
       (checks.value?.Rows ?? []).map(({ Node, ID, Status, ServiceName, Since, Notes, Output }) => {
         const text = Status === 'maintenance' ? Notes : Output;
         return {
           key: `${Node}/${ID}`,
-          cells: [Status, Node, ServiceName, ID, ago(Since, nowMs), firstLine(text)],
+          cells: [Status, Node, ServiceName, ID, ago(Since, nowWallMs), firstLine(text)],
           details: () => text,
         };
       }),
@@ -87,10 +87,10 @@ export const tabs: readonly Tab[] = [
     name: 'events',
     optional: ['Service', 'Output'],
     header: ['Time', 'Kind', 'Node', 'Service', 'Check', 'Status', 'Output'],
-    rows: ({ events }, nowMs) =>
+    rows: ({ events }, nowWallMs) =>
       (events.value ?? []).map(({ Offset, Time, Kind, Node, Service, Check, To, Output, Evidence }) => ({
         key: String(Offset),
-        cells: [ago(Time, nowMs), Kind, Node, Service, Check, To, firstLine(Output)],
+        cells: [ago(Time, nowWallMs), Kind, Node, Service, Check, To, firstLine(Output)],
         details: () => `Event ${Offset} at ${Time}\n${Evidence === null ? Output : formatEvidence(Evidence)}`,
       })),
   },

@@ -40,19 +40,19 @@ export class TopView {
   }
 
   /** Returns `display.rows` lines. */
-  render(display: Display, nowMs: number): string[] {
-    const warnings = warningsOf(this.#data, this.#data[this.#tab.name], nowMs);
+  render(display: Display, nowWallMs: number): string[] {
+    const warnings = warningsOf(this.#data, this.#data[this.#tab.name], nowWallMs);
     // Old data must not look green.
     const content = { ...display, colors: display.colors && warnings.length === 0 };
     const heading = [
-      ...titleLines(this.#data, content, nowMs),
+      ...titleLines(this.#data, content, nowWallMs),
       ...bannerLines(warnings, display),
       '',
       this.#tabLine(),
     ];
     const height = Math.max(2, display.rows - heading.length - 1);
     this.#pageRows = height - 1;
-    this.#rows = this.#tab.rows(this.#data, nowMs, this.#filter);
+    this.#rows = this.#tab.rows(this.#data, nowWallMs, this.#filter);
     const body =
       this.#mode === 'details'
         ? this.#details(display.columns, height)

@@ -7,7 +7,7 @@ export type HelperResult = 'timeout' | 'nack' | 'refused';
 /** A probe without an ack. */
 export interface ProbeEvidence {
   /** Unix milliseconds of the direct ping. */
-  readonly atMs: number;
+  readonly atWallMs: number;
   /** `host:port` of the target. */
   readonly address: string;
   readonly timeoutMs: number;

@@ -44,6 +44,6 @@ export type FailureEvidence = ReturnType<typeof explainFailure>;
 
 function describeProbe(evidence: ProbeEvidence | null) {
   if (evidence === null) return null;
-  const { atMs, ...rest } = evidence;
-  return { at: isoTime(atMs), ...rest };
+  const { atWallMs, ...rest } = evidence;
+  return { at: isoTime(atWallMs), ...rest };
 }

@@ -195,7 +195,7 @@ export class Probe implements AckHandler {
       nacksExpected: nacking.length,
       nacksReceived: nacking.filter(({ result }) => result !== 'timeout').length,
       evidence: {
-        atMs: timers.toWallMs(this.#startedMs),
+        atWallMs: timers.toWallMs(this.#startedMs),
         address: formatAddress(target.endpoint),
         timeoutMs: config.probeTimeoutMs,
         intervalMs: this.#intervalMs,

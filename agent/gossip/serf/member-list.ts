@@ -143,7 +143,7 @@ export class SerfMembers {
       tags: record.plainTags,
       state: suspect ? 'suspect' : (this.status(number) as MemberState),
       incarnation,
-      sinceMs: this.#timers.toWallMs(sinceMs),
+      sinceWallMs: this.#timers.toWallMs(sinceMs),
       vsn: [...record.vsn],
     };
   }

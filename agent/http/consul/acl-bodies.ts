@@ -106,7 +106,7 @@ export interface ParsedToken {
 export function parseToken(
   request: ApiRequest,
   accessorId: string,
-  { random, nowMs }: { readonly random: Random; readonly nowMs: number },
+  { random, nowWallMs }: { readonly random: Random; readonly nowWallMs: number },
 ): ParsedToken {
   const body = parse(request, 'Token', tokenBody);
   if (accessorId !== '' && body.accessor_id && body.accessor_id.toLowerCase() !== accessorId.toLowerCase()) {
@@ -129,7 +129,7 @@ export function parseToken(
       roles: linksOf(body.roles),
       local: body.local ?? false,
       // Neither can be changed later, as in Consul.
-      expiresInMs: accessorId === '' ? expiryOf(body.expiration_ttl, body.expiration_time, nowMs) : null,
+      expiresInMs: accessorId === '' ? expiryOf(body.expiration_ttl, body.expiration_time, nowWallMs) : null,
     },
   };
 }
@@ -155,9 +155,9 @@ function rightsOf(body: z.output<typeof rightsBody>) {
   };
 }
 
-function expiryOf(ttlMs: number | null | undefined, time: string | null | undefined, nowMs: number) {
+function expiryOf(ttlMs: number | null | undefined, time: string | null | undefined, nowWallMs: number) {
   if (!ttlMs && !time) return null;
-  const ms = Math.round(ttlMs || Date.parse(time ?? '') - nowMs);
+  const ms = Math.round(ttlMs || Date.parse(time ?? '') - nowWallMs);
   if (Number.isNaN(ms)) throw new ExpectedError('BAD_REQUEST', 'Bad request: ExpirationTime is not a time');
   const shown = `(was ${Math.round(ms / 1000)}s)`;
   if (ms < expiryMsMin) throw error500(`ExpirationTime cannot be less than 1m0s in the future ${shown}`);

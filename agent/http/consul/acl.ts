@@ -158,7 +158,7 @@ async function changeToken(request: ApiRequest, context: RouteContext): Promise<
 async function putToken(request: ApiRequest, context: RouteContext, id: string): Promise<ApiResponse<Token>> {
   const { random, clock } = context;
   const { parseToken, hiddenSecret } = await bodies();
-  const { token, secret } = parseToken(request, id, { random, nowMs: clock.wallMs() });
+  const { token, secret } = parseToken(request, id, { random, nowWallMs: clock.wallMs() });
   return writeToken(context, token, id === '', secret || hiddenSecret);
 }
 
@@ -183,7 +183,7 @@ async function cloneToken(
   const row = found((await read(context, { accessorId: id })).tokens[0]);
   // The copy would remain after the auth method is deleted.
   if (row.login !== undefined) throw error500('Cannot clone a token created from an auth method');
-  const { token, secret } = (await bodies()).parseToken(request, '', { random, nowMs: clock.wallMs() });
+  const { token, secret } = (await bodies()).parseToken(request, '', { random, nowWallMs: clock.wallMs() });
   const copy: TokenInput = {
     ...token,
     description: token.description || row.description,
@@ -192,7 +192,8 @@ async function cloneToken(
     serviceIdentities: row.serviceIdentities,
     nodeIdentities: row.nodeIdentities,
     local: row.local,
-    expiresInMs: row.expiresMs === null ? null : Math.max(1, Math.round(row.expiresMs - clock.wallMs())),
+    expiresInMs:
+      row.expiresWallMs === null ? null : Math.max(1, Math.round(row.expiresWallMs - clock.wallMs())),
   };
   return writeToken(context, copy, true, secret);
 }

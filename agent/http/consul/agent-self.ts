@@ -127,21 +127,25 @@ export async function agentInfo(context: HttpContext): Promise<AgentInfo> {
     Version: facts.version,
     Datacenter: facts.datacenter,
     Server: facts.server,
-    StartedAt: isoTime(facts.startedAtMs),
-    UptimeSeconds: Math.round((clock.wallMs() - facts.startedAtMs) / 1000),
+    StartedAt: isoTime(facts.startedAtWallMs),
+    UptimeSeconds: Math.round((clock.wallMs() - facts.startedAtWallMs) / 1000),
     Servers: pool && {
       Known: pool.known.map(({ name, address }) => ({ Name: name, Address: formatAddress(address) })),
       Current: pool.used?.name ?? '',
-      DisconnectedSince: isoTime(pool.disconnectedSinceMs),
+      DisconnectedSince: isoTime(pool.disconnectedSinceWallMs),
       LastError: pool.lastFailure,
     },
     Journal: { Unacknowledged: context.journalLength() },
-    Sync: { ComparedAt: isoTime(sync.comparedAtMs), Failures: sync.failures, LastError: sync.lastFailure },
+    Sync: {
+      ComparedAt: isoTime(sync.comparedAtWallMs),
+      Failures: sync.failures,
+      LastError: sync.lastFailure,
+    },
     Address: {
       Advertised: formatAddress(membership.self().address),
       Observed: context
         .observedAddresses()
-        .map(({ address, by, atMs }) => ({ Address: address, ReportedBy: by, At: isoTime(atMs) })),
+        .map(({ address, by, atWallMs }) => ({ Address: address, ReportedBy: by, At: isoTime(atWallMs) })),
     },
     Members: Object.fromEntries(
       states.map((state) => [state, members.filter((member) => member.state === state).length]),

@@ -31,8 +31,8 @@ export function shapeLocalCheck(check: LocalCheck, node: string, pending: Pendin
     CreateIndex: 0,
     ModifyIndex: 0,
     RollcallStatus: rollcallStatus(check),
-    LastChange: isoTime(check.changedAtMs || null),
-    LastResult: isoTime(check.resultAtMs || null),
+    LastChange: isoTime(check.changedAtWallMs || null),
+    LastResult: isoTime(check.resultAtWallMs || null),
     Restored: check.restored,
   };
 }

@@ -40,7 +40,7 @@ export async function checkSerializer(
     const check = shapeCheck(row, pending);
     const newest = outputs.get(row.node)?.[row.id];
     if (newest === undefined) return { ...check, OutputLive: false, OutputTime: row.lastChange };
-    const time = new Date(newest.atMs).toISOString();
+    const time = new Date(newest.atWallMs).toISOString();
     return { ...check, Output: newest.output, OutputLive: true, OutputTime: time };
   };
 }
@@ -75,9 +75,9 @@ async function fetchOutputs(
 
 async function outputsOf(node: string, checks: readonly string[], context: HttpContext): Promise<Outputs> {
   if (node === context.facts.node) {
-    const withResult = context.local.checks().filter(({ resultAtMs }) => resultAtMs > 0);
+    const withResult = context.local.checks().filter(({ resultAtWallMs }) => resultAtWallMs > 0);
     return Object.fromEntries(
-      withResult.map(({ id, output, resultAtMs }) => [id, { output, atMs: resultAtMs }]),
+      withResult.map(({ id, output, resultAtWallMs }) => [id, { output, atWallMs: resultAtWallMs }]),
     );
   }
   try {

@@ -125,7 +125,7 @@ async function serverHealth({ rpc, membership }: RouteContext) {
       LastIndex: server.lastIndex,
       Healthy: server.healthy,
       Voter: server.voter,
-      StableSince: new Date(server.stableSinceMs).toISOString(),
+      StableSince: new Date(server.stableSinceWallMs).toISOString(),
     })),
   };
 }

@@ -52,7 +52,7 @@ function tokenJson(token: ListedJoinToken): ApiJoinToken {
     State: token.state,
     Uses: token.uses,
     MaxUses: token.usesMax,
-    Expires: isoTime(token.expiresMs),
+    Expires: isoTime(token.expiresWallMs),
     Description: token.description,
     Hosts: token.hosts.map(({ node, isInCatalog }) => ({ Node: node, InCatalog: isInCatalog })),
     HostCount: token.hostCount,

@@ -39,9 +39,9 @@ async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promi
   const node = request.get('node');
   if (node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node name');
   const check = request.get('check');
-  const sinceMs = sinceOf(request, calendarOf(request), clock.wallMs());
-  const found = await rpc.call('events.history', { node, check, sinceMs }, { timeoutMs: indexTimeoutMs });
-  return json(historyJson(node, check, sinceMs, found), positionHeaders(found.logId, found.offset));
+  const sinceWallMs = sinceOf(request, calendarOf(request), clock.wallMs());
+  const found = await rpc.call('events.history', { node, check, sinceWallMs }, { timeoutMs: indexTimeoutMs });
+  return json(historyJson(node, check, sinceWallMs, found), positionHeaders(found.logId, found.offset));
 }
 
 async function availability(
@@ -51,38 +51,47 @@ async function availability(
 ): Promise<ApiResponse<Availability>> {
   const name = request.required(`Missing ${kind} name`);
   const calendar = calendarOf(request);
-  const nowMs = clock.wallMs();
+  const nowWallMs = clock.wallMs();
   return json(
-    await readAvailability(rpc, kind, name, daysSince(calendar, sinceOf(request, calendar, nowMs), nowMs)),
+    await readAvailability(
+      rpc,
+      kind,
+      name,
+      daysSince(calendar, sinceOf(request, calendar, nowWallMs), nowWallMs),
+    ),
   );
 }
 
 /** A period until now, in Unix milliseconds, and its days. */
 export interface Days {
-  readonly sinceMs: number;
-  readonly dayStartsMs: readonly number[];
+  readonly sinceWallMs: number;
+  readonly dayStartsWallMs: readonly number[];
   readonly dates: readonly string[];
 }
 
-export function daysSince(calendar: Calendar, sinceMs: number, nowMs: number): Days {
-  const dayStartsMs = recordedDays(calendar, sinceMs, nowMs, nowMs);
-  return { sinceMs, dayStartsMs, dates: dayStartsMs.map((startMs) => calendar.date(startMs)) };
+export function daysSince(calendar: Calendar, sinceWallMs: number, nowWallMs: number): Days {
+  const dayStartsWallMs = recordedDays(calendar, sinceWallMs, nowWallMs, nowWallMs);
+  return {
+    sinceWallMs,
+    dayStartsWallMs,
+    dates: dayStartsWallMs.map((startWallMs) => calendar.date(startWallMs)),
+  };
 }
 
 export async function readAvailability(
   rpc: Rpc,
   kind: SubjectKind,
   name: string,
-  { sinceMs, dayStartsMs, dates }: Days,
+  { sinceWallMs, dayStartsWallMs, dates }: Days,
 ): Promise<Availability> {
-  const found = await rpc.call('availability.read', { kind, name, sinceMs, dayStartsMs });
-  const starts = found.spans.map(({ fromMs }) => isoTime(fromMs));
+  const found = await rpc.call('availability.read', { kind, name, sinceWallMs, dayStartsWallMs });
+  const starts = found.spans.map(({ fromWallMs }) => isoTime(fromWallMs));
   const { Uptime, Estimated } = figuresJson(found.figures);
   return {
     Status: found.status,
-    StatusSince: found.statusSinceMs === null ? '' : isoTime(found.statusSinceMs),
-    Since: isoTime(sinceMs),
-    Until: isoTime(found.untilMs),
+    StatusSince: found.statusSinceWallMs === null ? '' : isoTime(found.statusSinceWallMs),
+    Since: isoTime(sinceWallMs),
+    Until: isoTime(found.untilWallMs),
     Uptime,
     Estimated,
     Spans: found.spans.map(({ status }, at) => ({
@@ -100,32 +109,35 @@ export async function readAvailability(
 function historyJson(
   node: string,
   check: string,
-  sinceMs: number,
+  sinceWallMs: number,
   found: RpcCalls['events.history']['answer'],
 ): ApiHistory {
-  const { spans, untilMs, knownMs } = found;
+  const { spans, untilWallMs, knownMs } = found;
   return {
     Node: node,
     Check: check,
-    Since: isoTime(sinceMs),
-    Until: isoTime(untilMs),
+    Since: isoTime(sinceWallMs),
+    Until: isoTime(untilWallMs),
     Truncated: found.truncated,
-    Leaderless: found.leaderless.map(({ fromMs, toMs }) => ({ From: isoTime(fromMs), To: isoTime(toMs) })),
+    Leaderless: found.leaderless.map(({ fromWallMs, toWallMs }) => ({
+      From: isoTime(fromWallMs),
+      To: isoTime(toWallMs),
+    })),
     Status: spans.at(-1)?.status ?? '',
-    StatusSince: found.statusSinceMs === null ? '' : isoTime(found.statusSinceMs),
+    StatusSince: found.statusSinceWallMs === null ? '' : isoTime(found.statusSinceWallMs),
     Changes: found.changes,
     Uptime: knownMs === 0 ? null : found.upMs / knownMs,
     Spans: spans.map((span) => ({
       Status: span.status,
-      From: isoTime(span.fromMs),
-      To: span.toMs === null ? '' : isoTime(span.toMs),
-      Seconds: Math.max(0, (span.toMs ?? untilMs) - span.fromMs) / 1000,
+      From: isoTime(span.fromWallMs),
+      To: span.toWallMs === null ? '' : isoTime(span.toWallMs),
+      Seconds: Math.max(0, (span.toWallMs ?? untilWallMs) - span.fromWallMs) / 1000,
       Offset: span.offset,
       Output: span.output,
     })),
   };
 }
 
-function sinceOf(request: ApiRequest, calendar: Calendar, nowMs: number): number {
-  return timeOf(request, 'since', calendar, nowMs) ?? nowMs - sinceDefaultMs;
+function sinceOf(request: ApiRequest, calendar: Calendar, nowWallMs: number): number {
+  return timeOf(request, 'since', calendar, nowWallMs) ?? nowWallMs - sinceDefaultMs;
 }

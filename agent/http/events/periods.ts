@@ -17,19 +17,32 @@ export function calendarOf(request: ApiRequest): Calendar {
 }
 
 /** Null if the parameter is missing or empty. */
-export function timeOf(request: ApiRequest, name: string, calendar: Calendar, nowMs: number): number | null {
+export function timeOf(
+  request: ApiRequest,
+  name: string,
+  calendar: Calendar,
+  nowWallMs: number,
+): number | null {
   const text = request.get(name);
-  const timeMs = calendar.parse(text, nowMs);
-  if (timeMs !== null || text === '') return timeMs;
+  const wallMs = calendar.parse(text, nowWallMs);
+  if (wallMs !== null || text === '') return wallMs;
   throw invalid(
     name,
     'a duration such as 24h or 30d, a day such as 2026-11-22, or a time such as 2026-11-22T03:00:00Z',
   );
 }
 
-/** Without the days that are too old to be recorded. The last day is that of `untilMs`, or the one before if it is midnight. */
-export function recordedDays(calendar: Calendar, sinceMs: number, untilMs: number, nowMs: number): number[] {
-  return calendar.dayStarts(Math.max(sinceMs, calendar.dayStart(nowMs, -availabilityDays)), untilMs);
+/** Without the days that are too old to be recorded. The last day is that of `untilWallMs`, or the one before if it is midnight. */
+export function recordedDays(
+  calendar: Calendar,
+  sinceWallMs: number,
+  untilWallMs: number,
+  nowWallMs: number,
+): number[] {
+  return calendar.dayStarts(
+    Math.max(sinceWallMs, calendar.dayStart(nowWallMs, -availabilityDays)),
+    untilWallMs,
+  );
 }
 
 export function invalid(name: string, expected: string): ExpectedError {

@@ -21,45 +21,52 @@ const sinceDefaultMs = 30 * 86_400_000;
 const timeoutMs = 25_000;
 
 async function report(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse<Report>> {
-  const nowMs = Math.floor(clock.wallMs());
+  const nowWallMs = Math.floor(clock.wallMs());
   const calendar = calendarOf(request);
-  const [sinceMs, untilMs] = periodOf(request, calendar, nowMs);
+  const [sinceWallMs, untilWallMs] = periodOf(request, calendar, nowWallMs);
   const kind = request.get('kind');
   if (kind !== '' && kind !== 'service' && kind !== 'node') throw invalid('kind', 'service or node');
   const isDaily = flagOf(request, 'daily');
   const withIncidents = flagOf(request, 'incidents');
-  const dayStartsMs = isDaily
-    ? recordedDays(calendar, sinceMs, Math.min(untilMs ?? nowMs, nowMs), nowMs)
+  const dayStartsWallMs = isDaily
+    ? recordedDays(calendar, sinceWallMs, Math.min(untilWallMs ?? nowWallMs, nowWallMs), nowWallMs)
     : [];
   const selection = { kind, names: request.all('name'), text: request.get('q') } as const;
   const page = { offset: request.count('offset', 0) ?? 0, limit: request.count('limit', 0) };
-  const query = { ...selection, ...page, sinceMs, untilMs, dayStartsMs, withIncidents };
+  const query = { ...selection, ...page, sinceWallMs, untilWallMs, dayStartsWallMs, withIncidents };
   const found = await rpc.call('availability.report', query, { timeoutMs });
-  const dates = isDaily ? dayStartsMs.map((startMs) => calendar.date(startMs)) : null;
-  const { forgottenUntilMs } = found;
+  const dates = isDaily ? dayStartsWallMs.map((startWallMs) => calendar.date(startWallMs)) : null;
+  const { forgottenUntilWallMs } = found;
   return json({
-    Since: isoTime(sinceMs),
-    Until: isoTime(found.untilMs),
+    Since: isoTime(sinceWallMs),
+    Until: isoTime(found.untilWallMs),
     Timezone: timezoneOf(request),
-    RecordedSince: isoTime(Math.max(0, found.recordedSinceMs)),
-    ForgottenUntil: forgottenUntilMs === null || forgottenUntilMs < sinceMs ? '' : isoTime(forgottenUntilMs),
+    RecordedSince: isoTime(Math.max(0, found.recordedSinceWallMs)),
+    ForgottenUntil:
+      forgottenUntilWallMs === null || forgottenUntilWallMs < sinceWallMs
+        ? ''
+        : isoTime(forgottenUntilWallMs),
     Matching: found.matching,
     Rows: await runSliced(clock, rowsJson(found.rows, dates, withIncidents)),
   });
 }
 
-function periodOf(request: ApiRequest, calendar: Calendar, nowMs: number): readonly [number, number | null] {
-  const untilMs = timeOf(request, 'until', calendar, nowMs);
-  const sinceMs = timeOf(request, 'since', calendar, nowMs);
+function periodOf(
+  request: ApiRequest,
+  calendar: Calendar,
+  nowWallMs: number,
+): readonly [number, number | null] {
+  const untilWallMs = timeOf(request, 'until', calendar, nowWallMs);
+  const sinceWallMs = timeOf(request, 'since', calendar, nowWallMs);
   const month = request.get('month');
-  if (month !== '' && (sinceMs !== null || untilMs !== null))
+  if (month !== '' && (sinceWallMs !== null || untilWallMs !== null))
     throw new ExpectedError('BAD_REQUEST', 'Use either month, or since and until');
   const period =
     month === ''
-      ? ([sinceMs ?? Math.max(0, (untilMs ?? nowMs) - sinceDefaultMs), untilMs] as const)
-      : calendar.month(month, nowMs);
+      ? ([sinceWallMs ?? Math.max(0, (untilWallMs ?? nowWallMs) - sinceDefaultMs), untilWallMs] as const)
+      : calendar.month(month, nowWallMs);
   if (period === null) throw invalid('month', 'a month such as 2026-11, or last');
-  if (period[0] > nowMs) throw new ExpectedError('BAD_REQUEST', 'The period begins in the future');
+  if (period[0] > nowWallMs) throw new ExpectedError('BAD_REQUEST', 'The period begins in the future');
   if (period[1] !== null && period[1] <= period[0]) throw invalid('until', 'later than since');
   return period;
 }
@@ -90,9 +97,9 @@ function* rowsJson(
       );
     }
     if (withIncidents) {
-      row.IncidentList = incidents.map(({ fromMs, untilMs, downMs, end }) => ({
-        Start: isoTime(fromMs),
-        End: untilMs === null ? '' : isoTime(untilMs),
+      row.IncidentList = incidents.map(({ fromWallMs, untilWallMs, downMs, end }) => ({
+        Start: isoTime(fromWallMs),
+        End: untilWallMs === null ? '' : isoTime(untilWallMs),
         DownSeconds: downMs / 1_000,
         Outcome: end || 'ongoing',
       }));

@@ -38,12 +38,12 @@ export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts')
 async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiCronJob[]>> {
   const { jobs } = await rpc.call('cron.list', {});
   return json(
-    jobs.map(({ name, status, output, dueMs, reportedMs }) => ({
+    jobs.map(({ name, status, output, dueWallMs, reportedWallMs }) => ({
       Name: name,
       Status: status,
       Output: output,
-      LastRun: isoTime(reportedMs),
-      LateAfter: isoTime(dueMs),
+      LastRun: isoTime(reportedWallMs),
+      LateAfter: isoTime(dueWallMs),
     })),
   );
 }

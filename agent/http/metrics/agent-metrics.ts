@@ -19,7 +19,7 @@ export async function agentMetrics(context: Context): Promise<Metric[]> {
     gauge('rollcall_build_info', 'Version of the agent; the value is always 1.', [
       { labels: { version: facts.version, datacenter: facts.datacenter, node: facts.node }, value: 1 },
     ]),
-    ...processMetrics(facts.startedAtMs),
+    ...processMetrics(facts.startedAtWallMs),
     ...checkMetrics(context),
     ...gossipMetrics(context, gossipStats),
     counter(
@@ -46,10 +46,10 @@ export async function agentMetrics(context: Context): Promise<Metric[]> {
 }
 
 /** With the names that Prometheus' client libraries use. */
-function processMetrics(startedAtMs: number): Metric[] {
+function processMetrics(startedAtWallMs: number): Metric[] {
   const { user, system } = process.cpuUsage();
   return [
-    gauge('process_start_time_seconds', 'Start of the agent in Unix time.', startedAtMs / 1_000),
+    gauge('process_start_time_seconds', 'Start of the agent in Unix time.', startedAtWallMs / 1_000),
     gauge('process_resident_memory_bytes', 'Resident memory.', process.memoryUsage.rss()),
     counter('process_cpu_seconds_total', 'User and system CPU time.', (user + system) / 1e6),
   ];
@@ -58,7 +58,7 @@ function processMetrics(startedAtMs: number): Metric[] {
 function checkMetrics({ local }: Context): Metric[] {
   const checks = local.checks();
   const labelsOf = ({ id, serviceName }: (typeof checks)[number]) => ({ check: id, service: serviceName });
-  const changed = checks.filter(({ changedAtMs }) => changedAtMs > 0);
+  const changed = checks.filter(({ changedAtWallMs }) => changedAtWallMs > 0);
   const timed = checks.flatMap((check) =>
     check.durationMs === null ? [] : [{ labels: labelsOf(check), value: check.durationMs / 1_000 }],
   );
@@ -76,7 +76,7 @@ function checkMetrics({ local }: Context): Metric[] {
     gauge(
       'rollcall_check_status_changed_timestamp_seconds',
       'When the status of a check last changed, in Unix time.',
-      changed.map((check) => ({ labels: labelsOf(check), value: check.changedAtMs / 1_000 })),
+      changed.map((check) => ({ labels: labelsOf(check), value: check.changedAtWallMs / 1_000 })),
     ),
     gauge('rollcall_check_duration_seconds', 'Time that the newest run of a check took.', timed),
     gauge('rollcall_check_value', 'Values that the newest run of a check has measured.', values),

@@ -45,7 +45,7 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     CheckID: problem.check,
     CheckName: problem.checkName,
     Labels: problem.labels,
-    Since: isoTime(problem.sinceMs),
+    Since: isoTime(problem.sinceWallMs),
     Output: problem.output,
     Causes: causes,
     Paused: problem.paused,

@@ -54,25 +54,26 @@ async function parseSilence(request: ApiRequest, { random, clock }: RouteContext
   if (by === '') throw invalid('By: who wants the silence?');
   if (reason === '') throw invalid('Reason: others need to know it');
   if (cron === '' && (timezone !== '' || end !== '')) throw invalid('Cron: Timezone and End need it');
-  const startMs = timeOf('Start', start);
-  const endMs = timeOf('End', end);
-  const lastMs = cron === '' && startMs !== null ? startMs + durationMs : endMs;
-  if (lastMs !== null && lastMs <= clock.wallMs()) throw invalid('For: the silence would be over already');
+  const startWallMs = timeOf('Start', start);
+  const endWallMs = timeOf('End', end);
+  const lastWallMs = cron === '' && startWallMs !== null ? startWallMs + durationMs : endWallMs;
+  if (lastWallMs !== null && lastWallMs <= clock.wallMs())
+    throw invalid('For: the silence would be over already');
   return {
     id: makeUuid(random).slice(0, 8),
     by,
     reason,
     match,
-    startMs,
+    startWallMs,
     durationMs: Math.round(durationMs),
-    recurring: cron === '' ? null : { cron, timezone: timezone || 'UTC', endMs },
+    recurring: cron === '' ? null : { cron, timezone: timezone || 'UTC', endWallMs },
   };
 }
 
 function timeOf(name: string, text: string): number | null {
   if (text === '') return null;
-  const timeMs = Date.parse(text);
-  if (timeMs >= 0 && /^\d{4}-\d\d-\d\dT.*(Z|[+-]\d\d:\d\d)$/.test(text)) return timeMs;
+  const wallMs = Date.parse(text);
+  if (wallMs >= 0 && /^\d{4}-\d\d-\d\dT.*(Z|[+-]\d\d:\d\d)$/.test(text)) return wallMs;
   throw invalid(`${name}: it must be a time such as 2026-11-22T03:00:00Z`);
 }
 
@@ -90,12 +91,12 @@ function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilenc
     Labels: match.labels,
     By: silence.by,
     Reason: silence.reason,
-    Start: isoTime(silence.startMs),
+    Start: isoTime(silence.startWallMs),
     For: formatDuration(silence.durationMs),
     Cron: recurring?.cron ?? '',
     Timezone: recurring?.timezone ?? '',
-    End: isoTime(recurring?.endMs ?? null),
-    ActiveUntil: isoTime(silence.activeUntilMs),
-    Next: isoTime(silence.nextMs),
+    End: isoTime(recurring?.endWallMs ?? null),
+    ActiveUntil: isoTime(silence.activeUntilWallMs),
+    Next: isoTime(silence.nextWallMs),
   };
 }

@@ -66,7 +66,7 @@ function receiverJson(receiver: ReceiverStatus): ApiReceiver {
     Name: receiver.name,
     Reachable: receiver.reachable,
     Waiting: receiver.waiting,
-    OldestWaiting: receiver.oldestMs === null ? '' : isoTime(receiver.oldestMs),
+    OldestWaiting: receiver.oldestWallMs === null ? '' : isoTime(receiver.oldestWallMs),
     OpenIncidents: receiver.openIncidents,
     Delivered: receiver.delivered,
     Failed: receiver.failed,
@@ -75,7 +75,7 @@ function receiverJson(receiver: ReceiverStatus): ApiReceiver {
 }
 
 function resultJson({
-  atMs,
+  atWallMs,
   receiver,
   incident,
   number,
@@ -85,7 +85,7 @@ function resultJson({
   detail,
 }: NotificationResult): ApiNotification {
   return {
-    Time: isoTime(atMs),
+    Time: isoTime(atWallMs),
     Receiver: receiver,
     Incident: incident,
     Number: number,

@@ -57,7 +57,7 @@ function serverOf(member: Member, status: ServerStatus | null): ServerState[] {
       Name: member.name,
       Address: address,
       State: member.state,
-      Since: new Date(member.sinceMs).toISOString(),
+      Since: new Date(member.sinceWallMs).toISOString(),
       Page:
         port === undefined
           ? ''

@@ -36,10 +36,10 @@ function gossipStatus(
 ): GossipStatus {
   const own = coordinates.get(facts.node);
   const readable = membership.members().filter(({ name }) => access.allows('node:read', name));
-  const members = readable.map(({ name, state, sinceMs }) => {
+  const members = readable.map(({ name, state, sinceWallMs }) => {
     const coordinate = coordinates.get(name);
     const isKnown = own !== undefined && coordinate !== undefined && name !== facts.node;
-    return { name, state, sinceMs, rttMs: isKnown ? estimate(own, coordinate) * 1_000 : null };
+    return { name, state, sinceWallMs, rttMs: isKnown ? estimate(own, coordinate) * 1_000 : null };
   });
   const counts: Record<string, number> = {};
   for (const { state } of members) counts[state] = (counts[state] ?? 0) + 1;
@@ -50,10 +50,10 @@ function gossipStatus(
     Counts: counts,
     /** memberlist's health score of this agent: 0 is healthy. With a higher one, it waits longer before it suspects others. */
     HealthScore: healthScore,
-    Members: sorted.slice(0, membersMax).map(({ name, state, sinceMs, rttMs }) => ({
+    Members: sorted.slice(0, membersMax).map(({ name, state, sinceWallMs, rttMs }) => ({
       Name: name,
       State: state,
-      Since: new Date(sinceMs).toISOString(),
+      Since: new Date(sinceWallMs).toISOString(),
       /** Estimated from network coordinates; null for members that this agent has not probed yet. */
       RttMs: rttMs === null ? null : Number(rttMs.toFixed(2)),
     })),

@@ -62,16 +62,16 @@ function configOf({ config }: RouteContext): StatusPageConfig {
 }
 
 async function readPage(config: StatusPageConfig, context: RouteContext): Promise<StatusPage> {
-  const nowMs = context.clock.wallMs();
+  const nowWallMs = context.clock.wallMs();
   const calendar = new Calendar(config.timezone);
-  const days = daysSince(calendar, calendar.dayStart(nowMs, 1 - daysShown), nowMs);
+  const days = daysSince(calendar, calendar.dayStart(nowWallMs, 1 - daysShown), nowWallMs);
   const found = await readAll(config, days, context).catch((error: unknown) => {
     // The message is not published: it may have names and addresses of servers.
     if (isExpected(error)) return null;
     throw error;
   });
   const now = new Date(context.clock.wallMs()).toISOString();
-  const period = { Since: isoTime(days.sinceMs), Until: now };
+  const period = { Since: isoTime(days.sinceWallMs), Until: now };
   const unknown = {
     Status: '',
     StatusSince: '',

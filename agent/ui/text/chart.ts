@@ -13,8 +13,8 @@ export interface Chart {
   readonly area: string;
   readonly top: number;
   readonly bottom: number;
-  readonly fromMs: number;
-  readonly toMs: number;
+  readonly fromWallMs: number;
+  readonly toWallMs: number;
   /** Heights of the thresholds that are inside the chart. */
   readonly limits: ReadonlyArray<{
     readonly tone: 'warn' | 'bad';
@@ -56,8 +56,8 @@ export function drawChart(
       .join(''),
     top,
     bottom: lowest,
-    fromMs: first[0] * 1_000,
-    toMs: endAt * 1_000,
+    fromWallMs: first[0] * 1_000,
+    toWallMs: endAt * 1_000,
     limits: near.map(({ tone, value }) => ({ tone, value, y: y(value) })),
   };
 }

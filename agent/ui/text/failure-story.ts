@@ -26,7 +26,7 @@ interface Probe {
 }
 
 export interface StoryStep {
-  readonly atMs: number;
+  readonly atWallMs: number;
   readonly text: string;
 }
 
@@ -52,13 +52,13 @@ export function tellFailure(value: unknown): FailureStory | null {
         ? 'No other member confirmed it.'
         : '';
   const steps = [
-    ...probes.map((probe) => ({ atMs: Date.parse(probe.at), text: tellProbe(declaredBy, probe) })),
+    ...probes.map((probe) => ({ atWallMs: Date.parse(probe.at), text: tellProbe(declaredBy, probe) })),
     {
-      atMs: Date.parse(value.suspectedAt),
+      atWallMs: Date.parse(value.suspectedAt),
       text: `${suspectedBy} suspected that it had failed. ${others}`.trim(),
     },
     {
-      atMs: Date.parse(value.failedAt),
+      atWallMs: Date.parse(value.failedAt),
       text: `${declaredBy} declared it failed: in ${formatAge(suspicion.durationMs)} it did not contradict.`,
     },
   ];
@@ -68,7 +68,7 @@ export function tellFailure(value: unknown): FailureStory | null {
     summary: isCrash
       ? `The host of ${value.node} responds, but the agent on it is not running.`
       : `${value.node} did not respond to any member: the host is down, or the network to it is.`,
-    steps: steps.sort((a, b) => a.atMs - b.atMs),
+    steps: steps.sort((a, b) => a.atWallMs - b.atWallMs),
     doubt: doubtOf(value),
   };
 }

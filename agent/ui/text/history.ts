@@ -12,8 +12,8 @@ type Span = Availability['Spans'][number];
 export const daysShown = 30;
 
 export interface Period {
-  readonly fromMs: number;
-  readonly toMs: number;
+  readonly fromWallMs: number;
+  readonly toWallMs: number;
 }
 
 /** The servers add up the days of services and nodes. Only a check has warnings, which are neither up nor down. */
@@ -28,26 +28,27 @@ export function uptimeOf(days: readonly Day[]): number | null {
 }
 
 export function periodOf({ From, To }: Span, { Until }: Timeline): Period {
-  return { fromMs: Date.parse(From), toMs: Date.parse(To === '' ? Until : To) };
+  return { fromWallMs: Date.parse(From), toWallMs: Date.parse(To === '' ? Until : To) };
 }
 
 /** Days of the local time zone, oldest first; the last one is today. */
 export function daysOfCheck(history: Timeline, days: number): Day[] {
   const calendar = new Calendar(localTimezone());
-  const untilMs = Date.parse(history.Until);
+  const untilWallMs = Date.parse(history.Until);
   const spans = history.Spans.map((span) => ({ status: span.Status, ...periodOf(span, history) }));
-  const starts = calendar.dayStarts(calendar.dayStart(untilMs, 1 - days), untilMs + 1);
-  return starts.map((startMs, at) => {
-    const endMs = starts[at + 1] ?? untilMs;
+  const starts = calendar.dayStarts(calendar.dayStart(untilWallMs, 1 - days), untilWallMs + 1);
+  return starts.map((startWallMs, at) => {
+    const endWallMs = starts[at + 1] ?? untilWallMs;
     const seconds = (...statuses: string[]) =>
       spans
         .filter(({ status }) => statuses.includes(status))
         .reduce(
-          (sum, { fromMs, toMs }) => sum + Math.max(0, Math.min(toMs, endMs) - Math.max(fromMs, startMs)),
+          (sum, { fromWallMs, toWallMs }) =>
+            sum + Math.max(0, Math.min(toWallMs, endWallMs) - Math.max(fromWallMs, startWallMs)),
           0,
         ) / 1_000;
     return {
-      Date: calendar.date(startMs),
+      Date: calendar.date(startWallMs),
       UpSeconds: seconds('passing'),
       WarningSeconds: seconds('warning'),
       DownSeconds: seconds('critical', 'stale'),

@@ -28,15 +28,15 @@ const dateTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeS
 const full = new Intl.DateTimeFormat(undefined, { dateStyle: 'full', timeStyle: 'long' });
 
 /** `20:41:07`, or with the day if that is not today. */
-export function formatTime(timeMs: number, nowMs: number): string {
-  const time = clock.format(timeMs);
-  return day.format(timeMs) === day.format(nowMs) && nowMs - timeMs < dayMs
+export function formatTime(wallMs: number, nowWallMs: number): string {
+  const time = clock.format(wallMs);
+  return day.format(wallMs) === day.format(nowWallMs) && nowWallMs - wallMs < dayMs
     ? time
-    : `${day.format(timeMs)}, ${time}`;
+    : `${day.format(wallMs)}, ${time}`;
 }
 
-export function formatClock(timeMs: number): string {
-  return clock.format(timeMs);
+export function formatClock(wallMs: number): string {
+  return clock.format(wallMs);
 }
 
 /** `date` is a day such as `2026-11-22`, in whatever time zone. */
@@ -44,12 +44,12 @@ export function formatDate(date: string): string {
   return day.format(new Date(`${date}T12:00`));
 }
 
-export function formatDateTime(timeMs: number): string {
-  return dateTime.format(timeMs);
+export function formatDateTime(wallMs: number): string {
+  return dateTime.format(wallMs);
 }
 
-export function formatFull(timeMs: number): string {
-  return full.format(timeMs);
+export function formatFull(wallMs: number): string {
+  return full.format(wallMs);
 }
 
 /** `99.98 %`: never rounded up to 100, as that would hide an outage. */

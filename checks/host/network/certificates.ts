@@ -25,7 +25,7 @@ export async function certificateOf(socket: TLSSocket, tls: TlsSettings): Promis
     const issuer = await trustedIssuerOf(certificate, tls);
     if (issuer !== undefined) paths.push(firstToExpire([...chain.slice(0, index + 1), issuer]));
   }
-  return paths.reduce((best, path) => (path.validToMs > best.validToMs ? path : best));
+  return paths.reduce((best, path) => (path.validToWallMs > best.validToWallMs ? path : best));
 }
 
 /** Begins with the server's own certificate; each is signed by the next. */
@@ -44,10 +44,10 @@ function chainOf(socket: TLSSocket): X509Certificate[] {
 function firstToExpire(chain: readonly X509Certificate[]): CertificateFacts {
   const facts = chain.map((certificate, index) => ({
     subject: nameOf(certificate),
-    validToMs: Date.parse(certificate.validTo),
+    validToWallMs: Date.parse(certificate.validTo),
     isAuthority: index > 0,
   }));
-  return facts.reduce((first, other) => (other.validToMs < first.validToMs ? other : first));
+  return facts.reduce((first, other) => (other.validToWallMs < first.validToWallMs ? other : first));
 }
 
 /** The common name, or for authorities without one the last part of the subject. */

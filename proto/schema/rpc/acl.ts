@@ -21,7 +21,7 @@ export interface ResolvedToken {
   readonly rightsKey: string;
   readonly defaultPolicy: DefaultPolicy;
   /** Unix milliseconds; null: never. */
-  readonly expiresMs: number | null;
+  readonly expiresWallMs: number | null;
 }
 
 /** A token with the policies and roles that it has. */

@@ -15,7 +15,7 @@ export interface ValueSeries {
   readonly periods: ReadonlyArray<{
     readonly stepMs: number;
     /** Start of the step in Unix milliseconds, then the lowest, the mean and the highest value. */
-    readonly points: ReadonlyArray<readonly [atMs: number, low: number, mean: number, high: number]>;
+    readonly points: ReadonlyArray<readonly [atWallMs: number, low: number, mean: number, high: number]>;
   }>;
 }
 
@@ -32,7 +32,7 @@ export const agentRpc = {
    * Unknown checks are omitted, and so is output beyond the size limit.
    */
   'agent.output': call(z.object({ node, checks: z.array(id).max(10_000) })).returns<{
-    outputs: Readonly<Record<string, { readonly output: string; readonly atMs: number }>>;
+    outputs: Readonly<Record<string, { readonly output: string; readonly atWallMs: number }>>;
   }>(),
   /** What a check has measured within the last day, from the agent that runs it. Otherwise as `agent.output`. */
   'agent.values': call(z.object({ node, check: id })).returns<{ values: readonly ValueSeries[] }>(),

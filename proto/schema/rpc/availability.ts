@@ -7,7 +7,7 @@ export const subjectKind = z.enum(['service', 'node']);
 export type SubjectKind = z.infer<typeof subjectKind>;
 
 /** Ascending. Each day ends where the next begins. The agent computes them, so servers need no time zones. */
-const dayStartsMs = z
+const dayStartsWallMs = z
   .array(z.number())
   .max(availabilityDays + 3)
   .readonly();
@@ -15,8 +15,8 @@ const dayStartsMs = z
 const availabilityQuery = z.object({
   kind: subjectKind,
   name: z.string().min(1),
-  sinceMs: z.number(),
-  dayStartsMs,
+  sinceWallMs: z.number(),
+  dayStartsWallMs,
 });
 export type AvailabilityQuery = Readonly<z.infer<typeof availabilityQuery>>;
 
@@ -25,10 +25,10 @@ const reportQuery = z.object({
   kind: z.enum(['', ...subjectKind.options]),
   names: z.array(z.string().max(1_000)).max(1_000).readonly(),
   text: z.string().max(1_000),
-  sinceMs: z.number(),
+  sinceWallMs: z.number(),
   /** Null: now. */
-  untilMs: z.number().nullable(),
-  dayStartsMs,
+  untilWallMs: z.number().nullable(),
+  dayStartsWallMs,
   withIncidents: z.boolean(),
   offset: z.int().nonnegative(),
   /** Null: all rows. */
@@ -57,9 +57,9 @@ export interface AvailabilityFigures {
 }
 
 export interface Incident {
-  readonly fromMs: number;
+  readonly fromWallMs: number;
   /** Null, and `end` is '', while it lasts. */
-  readonly untilMs: number | null;
+  readonly untilWallMs: number | null;
   readonly downMs: number;
   readonly end: 'recovered' | 'removed' | '';
 }
@@ -67,12 +67,12 @@ export interface Incident {
 export interface AvailabilityAnswer {
   /** `passing`, `degraded`, `critical`, `maintenance`, or '' if it is unknown. */
   readonly status: string;
-  readonly statusSinceMs: number | null;
+  readonly statusSinceWallMs: number | null;
   /** Oldest first. Each ends where the next begins. The status can also be `flapping`. */
-  readonly spans: ReadonlyArray<{ readonly status: string; readonly fromMs: number }>;
-  readonly untilMs: number;
+  readonly spans: ReadonlyArray<{ readonly status: string; readonly fromWallMs: number }>;
+  readonly untilWallMs: number;
   readonly figures: AvailabilityFigures;
-  /** For each of `dayStartsMs` that is before `untilMs`. */
+  /** For each of `dayStartsWallMs` that is before `untilWallMs`. */
   readonly days: readonly AvailabilityFigures[];
 }
 
@@ -89,10 +89,10 @@ export interface ReportAnswer {
   /** Number of rows without `offset` and `limit`. */
   readonly matching: number;
   /** Not later than now. */
-  readonly untilMs: number;
-  readonly recordedSinceMs: number;
+  readonly untilWallMs: number;
+  readonly recordedSinceWallMs: number;
   /** Some that were removed up to this time are missing, because there were too many. */
-  readonly forgottenUntilMs: number | null;
+  readonly forgottenUntilWallMs: number | null;
 }
 
 export const availabilityRpc = {

@@ -23,7 +23,7 @@ export const joinTokenDraft = z.object({
   role,
   description: z.string().max(256),
   /** Unix milliseconds. */
-  expiresMs: z.number(),
+  expiresWallMs: z.number(),
   /** Null: any number of hosts. */
   usesMax: z.int().positive().nullable(),
 });
@@ -104,7 +104,7 @@ export interface InitialEnrollment {
 export const enrollmentRpc = {
   /** Returns what the text of the token needs besides the secret. Rejects with BAD_REQUEST in a cluster without enrollment. */
   'joinToken.create': call(
-    joinTokenDraft.omit({ expiresMs: true }).extend({ ttlMs: z.int().positive().max(joinTokenMsMax) }),
+    joinTokenDraft.omit({ expiresWallMs: true }).extend({ ttlMs: z.int().positive().max(joinTokenMsMax) }),
   ).returns<{ token: ListedJoinToken; caFingerprint: string; servers: readonly string[] }>(),
   'joinToken.list': call(noParams).returns<{ tokens: readonly ListedJoinToken[] }>(),
   /** `withHosts` also revokes the hosts that have enrolled with it. Rejects with NOT_FOUND. */

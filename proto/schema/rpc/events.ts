@@ -65,7 +65,7 @@ const historyQuery = z.object({
   node: z.string().min(1),
   check: z.string(),
   /** Unix milliseconds. The event log may start later. */
-  sinceMs: z.number().nonnegative(),
+  sinceWallMs: z.number().nonnegative(),
 });
 /** Query for the history of a check, or of the node if `check` is ''. */
 export type HistoryQuery = Readonly<z.infer<typeof historyQuery>>;
@@ -73,8 +73,8 @@ export type HistoryQuery = Readonly<z.infer<typeof historyQuery>>;
 /** A period with one status or state. The latest one has no end. */
 export interface HistorySpan {
   readonly status: string;
-  readonly fromMs: number;
-  readonly toMs: number | null;
+  readonly fromWallMs: number;
+  readonly toWallMs: number | null;
   /** Offset of the event that started it; 0 if unknown. */
   readonly offset: number;
   /** Output of that event; '' in the older periods of a long response. */
@@ -85,22 +85,22 @@ export interface HistorySpan {
  * A period without a leader, in Unix milliseconds. After a restart of all servers its start may be too early.
  */
 export interface LeaderLossTime {
-  readonly fromMs: number;
-  readonly toMs: number;
+  readonly fromWallMs: number;
+  readonly toWallMs: number;
 }
 
 export interface HistoryAnswer {
   /** Oldest first. */
   readonly spans: readonly HistorySpan[];
-  /** Number of changes since `sinceMs`, including those whose periods were omitted. */
+  /** Number of changes since `sinceWallMs`, including those whose periods were omitted. */
   readonly changes: number;
-  /** Healthy time and known time, until `untilMs`. For a node, these are its recorded up time, and that plus its down time. */
+  /** Healthy time and known time, until `untilWallMs`. For a node, these are its recorded up time, and that plus its down time. */
   readonly upMs: number;
   readonly knownMs: number;
-  readonly untilMs: number;
-  /** Start of the current status, even if before `sinceMs`; null if unknown. */
-  readonly statusSinceMs: number | null;
-  /** The log starts after `sinceMs`, or there were too many changes and the oldest were omitted. */
+  readonly untilWallMs: number;
+  /** Start of the current status, even if before `sinceWallMs`; null if unknown. */
+  readonly statusSinceWallMs: number | null;
+  /** The log starts after `sinceWallMs`, or there were too many changes and the oldest were omitted. */
   readonly truncated: boolean;
   /**
    * For a node: periods without a leader, oldest first. A failure in such a period is recorded only if an

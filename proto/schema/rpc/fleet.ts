@@ -73,9 +73,9 @@ export interface CronJobStatus {
   readonly name: string;
   readonly status: string;
   readonly output: string;
-  /** Unix milliseconds. The job is late without a success until `dueMs`. */
-  readonly dueMs: number | null;
-  readonly reportedMs: number | null;
+  /** Unix milliseconds. The job is late without a success until `dueWallMs`. */
+  readonly dueWallMs: number | null;
+  readonly reportedWallMs: number | null;
 }
 
 export const fleetRpc = {

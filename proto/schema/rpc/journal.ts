@@ -17,7 +17,7 @@ const deliverParams = z.object({
    * estimate is wrong or the request waited in a socket and the ages are too small. The leader cannot tell which, so it applies nothing
    * and returns the difference as `lateMs`. The agent corrects its estimate and sends new ages. Default: the ages are accepted.
    */
-  sentAtMs: z.number().optional(),
+  sentAtWallMs: z.number().optional(),
 });
 const digestParams = z.object({ ...journal, revision, digest: z.string().max(128) });
 const compareParams = z.object({

@@ -14,7 +14,7 @@ const nodeIdClaim = z.object({
   /** How long the process has been running, in milliseconds. */
   runningMs: z.number().nonnegative(),
   /** When it was made: Unix milliseconds on the clock of the agent. */
-  atMs: z.number(),
+  atWallMs: z.number(),
 });
 /** Sent by an agent that starts, to find another running agent with the same node id. */
 export type NodeIdClaim = Readonly<z.infer<typeof nodeIdClaim>>;

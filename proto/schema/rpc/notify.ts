@@ -12,7 +12,7 @@ export interface ReceiverStatus {
   /** Notifications that are not delivered yet. */
   readonly waiting: number;
   /** Unix milliseconds of the oldest of them; null if none waits. */
-  readonly oldestMs: number | null;
+  readonly oldestWallMs: number | null;
   /** Incidents that were sent to the receiver and are not resolved yet. */
   readonly openIncidents: number;
   /** False after several failures without a success. */
@@ -24,7 +24,7 @@ export interface ReceiverStatus {
 /** A notification that was delivered or given up. */
 export interface NotificationResult {
   /** Unix milliseconds of the result. */
-  readonly atMs: number;
+  readonly atWallMs: number;
   readonly receiver: string;
   readonly incident: string;
   /** 1, 2, 3 … within the incident. */

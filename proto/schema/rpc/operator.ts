@@ -29,7 +29,7 @@ export interface ServersHealth {
       readonly lastContactMs: number;
       readonly lastIndex: number;
       /** When `healthy` last changed, Unix milliseconds of the leader's clock. */
-      readonly stableSinceMs: number;
+      readonly stableSinceWallMs: number;
     }
   >;
   readonly term: number;

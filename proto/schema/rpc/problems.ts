@@ -38,9 +38,9 @@ export interface Problem extends ProblemSubject {
   readonly offset: number;
   /** Of the event with which it last began to fail or became critical. Earlier acknowledgements have ended. */
   readonly severityOffset: number;
-  readonly sinceMs: number;
+  readonly sinceWallMs: number;
   /** When it first became critical; null if it never did. */
-  readonly criticalSinceMs: number | null;
+  readonly criticalSinceWallMs: number | null;
   /** Total durations over all its failures. They do not grow while it is paused or ended. */
   readonly failingMs: number;
   readonly criticalMs: number;
@@ -48,16 +48,16 @@ export interface Problem extends ProblemSubject {
   readonly earlierMs: number;
   /** Why there is no current result, although the problem is open; '' if there is one. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';
-  /** It has not been seen failing after its start period, so it is not notified. This can outlast `startPeriodUntilMs`. */
+  /** It has not been seen failing after its start period, so it is not notified. This can outlast `startPeriodUntilWallMs`. */
   readonly isStarting: boolean;
   /** Null if it did not begin in a start period. */
-  readonly startPeriodUntilMs: number | null;
+  readonly startPeriodUntilWallMs: number | null;
   /** A silence or maintenance applied to the event of its last failure. */
   readonly isMarked: boolean;
   /** For the kind `service`: keys of the problems that keep its instances out of service discovery. */
   readonly causes: readonly string[];
   /** Null while it is open. `status`: `passing`, `alive`, `left` for a retired node, or '' if it was removed. */
-  readonly ended: { readonly atMs: number; readonly status: string; readonly output: string } | null;
+  readonly ended: { readonly atWallMs: number; readonly status: string; readonly output: string } | null;
 }
 
 /** Who was told about a problem, or why not. */

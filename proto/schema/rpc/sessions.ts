@@ -25,7 +25,7 @@ export type SessionDraft = Readonly<z.infer<typeof sessionDraft>>;
 export const sessionRow = sessionDraft.extend({
   id: z.string().min(1),
   /** Leader's clock, Unix milliseconds. */
-  createdMs: z.number(),
+  createdWallMs: z.number(),
   createIndex: index,
 });
 export type SessionRow = Readonly<z.infer<typeof sessionRow>>;

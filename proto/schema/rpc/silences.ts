@@ -31,26 +31,26 @@ export const silence = z.object({
   by: z.string().max(256),
   reason: z.string().max(1_024),
   match: silenceMatch,
-  startMs: unixMs,
+  startWallMs: unixMs,
   /** Length of the silence, or of each one of a recurring silence. */
   durationMs: z.number().int().positive().max(silenceMsMax),
-  /** Schedule from `startMs` until `endMs` (null: no end). Null for a silence that applies only once. */
+  /** Schedule from `startWallMs` until `endWallMs` (null: no end). Null for a silence that applies only once. */
   recurring: z
-    .object({ cron: z.string().max(256), timezone: z.string().max(64), endMs: unixMs.nullable() })
+    .object({ cron: z.string().max(256), timezone: z.string().max(64), endWallMs: unixMs.nullable() })
     .nullable(),
 });
 export type Silence = z.infer<typeof silence>;
 
-/** Without `startMs` it begins when the command is written, by the leader's clock. */
-export const silenceDraft = silence.extend({ startMs: unixMs.nullable() });
+/** Without `startWallMs` it begins when the command is written, by the leader's clock. */
+export const silenceDraft = silence.extend({ startWallMs: unixMs.nullable() });
 export type SilenceDraft = z.infer<typeof silenceDraft>;
 
 /** Whether a silence applies now, and what it applies to. */
 export interface SilenceStatus extends Silence {
   /** End of the current silence; null while it does not apply. */
-  readonly activeUntilMs: number | null;
+  readonly activeUntilWallMs: number | null;
   /** Start of the next one; null if there is none. */
-  readonly nextMs: number | null;
+  readonly nextWallMs: number | null;
 }
 
 export const silenceRpc = {

@@ -62,8 +62,8 @@ const anonymousToken: AclToken = {
   serviceIdentities: [],
   nodeIdentities: [],
   local: false,
-  createdMs: 0,
-  expiresMs: null,
+  createdWallMs: 0,
+  expiresWallMs: null,
   createIndex: 1,
   modifyIndex: 1,
 };

@@ -79,8 +79,8 @@ export const aclTable = defineTable({
   restore({ state, index }, { acl }, { shiftMs }) {
     if (acl.index === 1) return;
     for (const token of acl.tokens.values()) {
-      if (token.expiresElapsedMs === undefined) continue;
-      putToken(acl, { ...token, expiresElapsedMs: token.expiresElapsedMs + shiftMs });
+      if (token.expiresClusterMs === undefined) continue;
+      putToken(acl, { ...token, expiresClusterMs: token.expiresClusterMs + shiftMs });
     }
     // Hosts that have enrolled since the snapshot must not be locked out.
     for (const token of state.acl.tokens.values()) if (token.enrolled !== undefined) putToken(acl, token);
@@ -153,11 +153,11 @@ function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delet
 
 /** Those that have expired by both clocks, so that a leader whose wall clock is ahead deletes no valid ones. `created` may reuse the ids of one. */
 function deleteExpiredTokens(change: AclChange, created: TokenInput | null): void {
-  const { acl, elapsedMs } = change.state;
+  const { acl, clusterMs } = change.state;
   for (const row of acl.tokens.values()) {
-    if (row.expiresMs === null || row.expiresMs > change.timeMs) continue;
+    if (row.expiresWallMs === null || row.expiresWallMs > change.wallMs) continue;
     const isReplaced = row.accessorId === created?.accessorId || row.secretHash === created?.secretHash;
-    if (isReplaced || (row.expiresElapsedMs ?? 0) <= elapsedMs) {
+    if (isReplaced || (row.expiresClusterMs ?? 0) <= clusterMs) {
       removeToken(acl, row);
       // The command can still be rejected.
       change.markChanged('acl');
@@ -171,16 +171,16 @@ function applyTokenPut(change: AclChange, { token, create }: WireBody<'acl.token
 }
 
 function checkAndStore(change: AclChange, token: TokenInput, create: boolean): ApplyResult {
-  const { acl, elapsedMs } = change.state;
+  const { acl, clusterMs } = change.state;
   const before = acl.tokens.get(token.accessorId);
-  const isExpired = (before?.expiresMs ?? Number.POSITIVE_INFINITY) <= change.timeMs;
+  const isExpired = (before?.expiresWallMs ?? Number.POSITIVE_INFINITY) <= change.wallMs;
   const error = tokenError(acl, token, isExpired ? undefined : before, create);
   if (error !== null) return { error };
   store(change, token, before);
-  const expiresElapsedMs =
-    token.expiresInMs === null ? before?.expiresElapsedMs : elapsedMs + token.expiresInMs;
-  if (expiresElapsedMs !== undefined)
-    putToken(acl, { ...acl.tokens.get(token.accessorId)!, expiresElapsedMs });
+  const expiresClusterMs =
+    token.expiresInMs === null ? before?.expiresClusterMs : clusterMs + token.expiresInMs;
+  if (expiresClusterMs !== undefined)
+    putToken(acl, { ...acl.tokens.get(token.accessorId)!, expiresClusterMs });
   return {};
 }
 
@@ -198,7 +198,7 @@ function applyLogin(change: AclChange, { token, authMethod, methodIndex, jwtHash
     return reject('BUSY', 'the auth method was changed during the login: try again');
   }
   // That reads all tokens. For each of many logins at once, it would delay Raft.
-  const second = Math.floor(change.state.elapsedMs / 1_000);
+  const second = Math.floor(change.state.clusterMs / 1_000);
   if (second !== acl.cleanedSecond) deleteExpiredTokens(change, null);
   acl.cleanedSecond = second;
   if ((acl.logins.byJwt.get(jwtHash) ?? 0) >= tokensPerJwtMax) {
@@ -236,7 +236,7 @@ function tokenError(
 }
 
 function store(
-  { state: { acl }, index, timeMs }: AclChange,
+  { state: { acl }, index, wallMs }: AclChange,
   input: TokenInput,
   before: AclToken | undefined,
 ) {
@@ -248,8 +248,8 @@ function store(
     ...(roles.length > 0 && { roleIds: linkedIds(acl.roles, roles) }),
     secretHash: secretHash ?? before?.secretHash ?? '',
     policyIds: linkedIds(acl.policies, policies),
-    createdMs: before?.createdMs ?? timeMs,
-    expiresMs: expiresInMs === null ? (before?.expiresMs ?? null) : timeMs + expiresInMs,
+    createdWallMs: before?.createdWallMs ?? wallMs,
+    expiresWallMs: expiresInMs === null ? (before?.expiresWallMs ?? null) : wallMs + expiresInMs,
     createIndex: before?.createIndex ?? index,
     modifyIndex: index,
   });

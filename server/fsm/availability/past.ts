@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { decode, encode } from '../../../proto/codec.ts';
 import { someBytes } from '../../../proto/schema/command.ts';
 import { joined, measure, noTotals, type Period, statuses, sum, type Totals } from './periods.ts';
-import { dayMs, keptFromMs, type RecordTime, wallOf } from './time.ts';
+import { dayMs, keptFromRecordedMs, type RecordTime, wallOf } from './time.ts';
 
 /** Beyond the first number, periods are reduced to the second. A day keeps two: its totals, and the period that crosses midnight. */
 const periodsMax = 1_100;
@@ -70,9 +70,9 @@ export function withPeriods(past: Past, periods: readonly Period[], time: Record
 
 /** Drops what is too old, and reduces the rest if it is too much. */
 export function pastOf(all: readonly Period[], time: RecordTime): Past {
-  const keptMs = keptFromMs(time);
+  const keptRecordedMs = keptFromRecordedMs(time);
   // An incident that is open at the start needs its earlier periods to be measured.
-  const kept = measure(joined(all)).filter(({ untilMs }) => untilMs > keptMs);
+  const kept = measure(joined(all)).filter(({ untilMs }) => untilMs > keptRecordedMs);
   const periods = kept.length <= reducedMax ? kept : reduced(kept, time);
   if (periods.length === 0) return null;
   const rows = periods.flatMap(({ status, totals }) =>
@@ -83,7 +83,7 @@ export function pastOf(all: readonly Period[], time: RecordTime): Past {
 }
 
 function reduced(periods: ReturnType<typeof measure>, time: RecordTime): typeof periods {
-  const dayOf = (atMs: number) => Math.floor(wallOf(time, atMs) / dayMs);
+  const dayOf = (atRecordedMs: number) => Math.floor(wallOf(time, atRecordedMs) / dayMs);
   // Neighbors that are wholly within the same day.
   const groups: Array<{ readonly day: number | null; periods: typeof periods }> = [];
   for (const [at, period] of periods.entries()) {

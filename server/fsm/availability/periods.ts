@@ -87,14 +87,14 @@ export function withGaps(periods: readonly Period[], gaps: readonly Gap[]): Peri
   let first = 0;
   for (const { fromMs, untilMs, status } of joined(periods)) {
     let restMs = fromMs;
-    while (first < gaps.length && gaps[first]!.untilMs <= fromMs) first += 1;
+    while (first < gaps.length && gaps[first]!.untilRecordedMs <= fromMs) first += 1;
     const isKnown = status === 'failed' || status === 'absent' || status === 'maintenance';
-    for (let at = first; !isKnown && at < gaps.length && gaps[at]!.fromMs < untilMs; at++) {
+    for (let at = first; !isKnown && at < gaps.length && gaps[at]!.fromRecordedMs < untilMs; at++) {
       const gap = gaps[at]!;
-      if (status === 'down' && (fromMs > gap.fromMs || untilMs < gap.untilMs)) continue;
-      const gapFromMs = Math.max(restMs, gap.fromMs);
+      if (status === 'down' && (fromMs > gap.fromRecordedMs || untilMs < gap.untilRecordedMs)) continue;
+      const gapFromMs = Math.max(restMs, gap.fromRecordedMs);
       result.push({ fromMs: restMs, untilMs: gapFromMs, status });
-      restMs = Math.min(untilMs, gap.untilMs);
+      restMs = Math.min(untilMs, gap.untilRecordedMs);
       result.push({ fromMs: gapFromMs, untilMs: restMs, status: 'unknown' });
     }
     result.push({ fromMs: restMs, untilMs, status: status === 'failed' ? 'down' : status });

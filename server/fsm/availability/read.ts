@@ -14,15 +14,15 @@ import type { Work } from '../../../proto/slices/scheduler.ts';
 import type { Status } from './periods.ts';
 import { type AvailabilityState, subjectKinds, trackOf } from './state.ts';
 import { Subject } from './subject.ts';
-import { advance, keptFromMs, type RecordTime, wallOf, withGap } from './time.ts';
+import { advance, keptFromRecordedMs, type RecordTime, wallOf, withGap } from './time.ts';
 import { statusNow, type Track } from './track.ts';
 
 /** The moment of a read, by the clocks of this server. */
 export interface Now {
   readonly wallMs: number;
-  readonly elapsedMs: number;
+  readonly clusterMs: number;
   /** Unix milliseconds; null while there is a leader. */
-  readonly leaderlessSinceMs: number | null;
+  readonly leaderlessSinceWallMs: number | null;
 }
 
 /** Days and incidents in one answer. */
@@ -40,39 +40,42 @@ const apiStatuses: Readonly<Record<Status, string>> = {
 };
 
 export function timeAt({ recordTime }: Pick<AvailabilityState, 'recordTime'>, now: Now): RecordTime {
-  const time = advance(recordTime, now.wallMs, now.elapsedMs);
-  if (now.leaderlessSinceMs === null) return time;
-  return withGap(time, time.nowMs - Math.round(now.wallMs - now.leaderlessSinceMs));
+  const time = advance(recordTime, now.wallMs, now.clusterMs);
+  if (now.leaderlessSinceWallMs === null) return time;
+  return withGap(time, time.nowRecordedMs - Math.round(now.wallMs - now.leaderlessSinceWallMs));
 }
 
 export function readAvailability(
   state: AvailabilityState,
-  { kind, name, sinceMs: wantedMs, dayStartsMs }: AvailabilityQuery,
+  { kind, name, sinceWallMs: wantedWallMs, dayStartsWallMs }: AvailabilityQuery,
   now: Now,
 ): AvailabilityAnswer {
   const time = timeAt(state, now);
   const row = trackOf(state.tracks[kind], name);
   const subject = new Subject(row, time);
-  const [sinceMs, untilMs] = [Math.max(wantedMs, subject.keptMs), wallOf(time, time.nowMs)];
-  const isKnown = row !== undefined && now.leaderlessSinceMs === null;
+  const [sinceWallMs, untilWallMs] = [
+    Math.max(wantedWallMs, subject.keptWallMs),
+    wallOf(time, time.nowRecordedMs),
+  ];
+  const isKnown = row !== undefined && now.leaderlessSinceWallMs === null;
   const status = isKnown ? apiStatuses[statusNow(row)] : '';
   const all = subject.periods.map((period) => ({
-    fromMs: period.fromMs,
+    fromWallMs: period.fromMs,
     status: apiStatuses[period.status],
   }));
   // A change of this millisecond has no period yet.
-  if (isKnown) all.push({ fromMs: untilMs, status });
+  if (isKnown) all.push({ fromWallMs: untilWallMs, status });
   const changes = all.filter((period, at) => period.status !== (all[at - 1]?.status ?? ''));
   const spans = changes
-    .filter((_, at) => (changes[at + 1]?.fromMs ?? Number.POSITIVE_INFINITY) > sinceMs)
-    .map((period) => ({ status: period.status, fromMs: Math.max(period.fromMs, sinceMs) }));
+    .filter((_, at) => (changes[at + 1]?.fromWallMs ?? Number.POSITIVE_INFINITY) > sinceWallMs)
+    .map((period) => ({ status: period.status, fromWallMs: Math.max(period.fromWallMs, sinceWallMs) }));
   return {
     status,
-    statusSinceMs: changes.at(-1)?.status === status ? changes.at(-1)!.fromMs : null,
+    statusSinceWallMs: changes.at(-1)?.status === status ? changes.at(-1)!.fromWallMs : null,
     spans: spans[0]?.status === '' ? spans.slice(1) : spans,
-    untilMs,
-    figures: subject.figures(sinceMs, untilMs),
-    days: subject.days(dayStartsMs, untilMs),
+    untilWallMs,
+    figures: subject.figures(sinceWallMs, untilWallMs),
+    days: subject.days(dayStartsWallMs, untilWallMs),
   };
 }
 
@@ -85,24 +88,24 @@ export function* readReport(
   // The work may begin later than it was asked for.
   const [state, now] = current();
   const time = timeAt(state, now);
-  const recordedSinceMs = wallOf(time, Math.max(time.sinceMs, keptFromMs(time)));
-  const nowMs = wallOf(time, time.nowMs);
-  const { sinceMs, dayStartsMs } = query;
-  const untilMs = Math.min(query.untilMs ?? nowMs, nowMs);
+  const recordedSinceWallMs = wallOf(time, Math.max(time.sinceRecordedMs, keptFromRecordedMs(time)));
+  const nowWallMs = wallOf(time, time.nowRecordedMs);
+  const { sinceWallMs, dayStartsWallMs } = query;
+  const untilWallMs = Math.min(query.untilWallMs ?? nowWallMs, nowWallMs);
   const kinds = subjectKinds.filter((kind) => query.kind === '' || query.kind === kind);
   // Copied in one step: commands are applied between the later ones.
   const lists = kinds.map((kind) => {
     const { present, removed } = state.tracks[kind];
     return { kind, tracks: [...present, ...removed] };
   });
-  const forgottenMs = Math.max(...kinds.map((kind) => state.tracks[kind].forgottenMs));
+  const forgottenRecordedMs = Math.max(...kinds.map((kind) => state.tracks[kind].forgottenRecordedMs));
   const isWanted = selectionOf(query);
   let found: Array<ReportRow & { readonly track: Track }> = [];
   for (const { kind, tracks } of lists) {
     const rows: typeof found = [];
     const readable = ([name]: [string, Track]) => isWanted(kind, name) && access.allows(`${kind}:read`, name);
     for (const [name, track] of yield* filterSliced(tracks, readable)) {
-      const figures = new Subject(track, time).figures(sinceMs, untilMs);
+      const figures = new Subject(track, time).figures(sinceWallMs, untilWallMs);
       const { upMs, downMs, maintenanceMs, unknownMs } = figures;
       const isRemoved = statusNow(track) === 'absent';
       if (upMs + downMs + maintenanceMs + unknownMs > 0)
@@ -114,16 +117,16 @@ export function* readReport(
   const rows: ReportRow[] = [];
   let details = 0;
   for (const { track, ...row } of found.slice(query.offset, query.offset + (query.limit ?? found.length))) {
-    const subject = new Subject(dayStartsMs.length > 0 || query.withIncidents ? track : undefined, time);
-    const days = subject.days(dayStartsMs, untilMs);
-    const incidents = query.withIncidents ? subject.incidents(sinceMs, untilMs) : [];
+    const subject = new Subject(dayStartsWallMs.length > 0 || query.withIncidents ? track : undefined, time);
+    const days = subject.days(dayStartsWallMs, untilWallMs);
+    const incidents = query.withIncidents ? subject.incidents(sinceWallMs, untilWallMs) : [];
     details += days.length + incidents.length;
     if (details > detailsMax) throw new ExpectedError('BAD_REQUEST', tooMany);
     rows.push({ ...row, days, incidents });
     yield;
   }
-  const forgottenUntilMs = forgottenMs === 0 ? null : wallOf(time, forgottenMs);
-  return { rows, matching: found.length, untilMs, recordedSinceMs, forgottenUntilMs };
+  const forgottenUntilWallMs = forgottenRecordedMs === 0 ? null : wallOf(time, forgottenRecordedMs);
+  return { rows, matching: found.length, untilWallMs, recordedSinceWallMs, forgottenUntilWallMs };
 }
 
 const tooMany = `The report would have more than ${detailsMax} days and incidents: choose fewer names or a shorter period`;

@@ -16,7 +16,7 @@ const changesMax = 6;
 /** Call it after each command, when the problems are up to date. */
 export function recordChanges(change: RecordChange, { nodes, services }: CatalogChanges): void {
   // The first entry of a cluster can be a change of its members, which has no time.
-  if (change.timeMs === 0) return;
+  if (change.wallMs === 0) return;
   timeOf(change);
   const newest = new Map<string, HealthEvent>();
   for (const event of change.events) {
@@ -25,12 +25,12 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
     if (Cause === 'late' && (Kind === 'node.recovered' || Kind === 'node.joined') && exit !== undefined)
       recordAbsence(change, Node, Date.parse(exit.ObservedAt), Date.parse(event.ObservedAt));
     // Retiring a node that has left changes no row.
-    if (Kind === 'node.retired') recordNode(change, Node, change.timeMs);
+    if (Kind === 'node.retired') recordNode(change, Node, change.wallMs);
     if (event.ObservedAt !== '') newest.set(Node, event);
   }
   for (const node of nodes) {
     const event = newest.get(node);
-    recordNode(change, node, event === undefined ? change.timeMs : Date.parse(event.ObservedAt));
+    recordNode(change, node, event === undefined ? change.wallMs : Date.parse(event.ObservedAt));
   }
   for (const name of services) recordMinimum(change, name);
 }
@@ -40,8 +40,8 @@ export function recordLeaderless(change: RecordChange, sinceMs: number): void {
   change.state.recordTime = withGap(timeOf(change), recordedOf(change, sinceMs));
 }
 
-/** Records what the catalog has for a node now. `observedMs`: when that became true, in Unix milliseconds. */
-export function recordNode(change: RecordChange, node: string, observedMs: number): void {
+/** Records what the catalog has for a node now. `observedWallMs`: when that became true, in Unix milliseconds. */
+export function recordNode(change: RecordChange, node: string, observedWallMs: number): void {
   const { countedNodes, absentNodes } = change.state;
   const known = countedNodes.get(node);
   const row = change.catalog.node(node);
@@ -51,20 +51,28 @@ export function recordNode(change: RecordChange, node: string, observedMs: numbe
   else if (absentNodes.has(node))
     found = known?.parts.map(whileAbsent) ?? [{ ...wholeNode, health: 'failed' }];
   if (known === undefined ? found.length === 0 : known.state === state && isSame(known, found)) return;
-  const atMs = Math.max(recordedOf(change, observedMs), known?.changedMs ?? Number.NEGATIVE_INFINITY);
+  const atRecordedMs = Math.max(
+    recordedOf(change, observedWallMs),
+    known?.changedRecordedMs ?? Number.NEGATIVE_INFINITY,
+  );
   const turn = (part: Pick<Part, 'service'>, before: Health, after: Health) =>
-    move(change, node, part.service, { fromMs: atMs, untilMs: Number.POSITIVE_INFINITY, before, after });
+    move(change, node, part.service, {
+      fromRecordedMs: atRecordedMs,
+      untilRecordedMs: Number.POSITIVE_INFINITY,
+      before,
+      after,
+    });
   const former = new Map(known?.parts.map((part) => [part.id, part]));
   const parts = found.map(({ id, service, health }): Part => {
     const part = former.get(id)?.service === service ? former.get(id) : undefined;
     if (part !== undefined) former.delete(id);
     if (part !== undefined && healthOf(part) === health) return part;
     turn({ service }, part === undefined ? 'absent' : healthOf(part), health);
-    return { id, service, changes: [...(part?.changes.slice(1 - changesMax) ?? []), [atMs, health]] };
+    return { id, service, changes: [...(part?.changes.slice(1 - changesMax) ?? []), [atRecordedMs, health]] };
   });
   for (const part of former.values()) turn(part, healthOf(part), 'absent');
   if (parts.length === 0) countedNodes.delete(node);
-  else countedNodes.set(node, { state, changedMs: atMs, parts });
+  else countedNodes.set(node, { state, changedRecordedMs: atRecordedMs, parts });
 }
 
 /** A share such as `50%` needs no record: fewer are healthy only if some are down. */
@@ -87,32 +95,45 @@ function whileAbsent(part: Part): PartHealth {
 }
 
 /** The node was away between two times in Unix milliseconds, and has returned. */
-function recordAbsence(change: RecordChange, node: string, goneMs: number, returnedMs: number): void {
+function recordAbsence(change: RecordChange, node: string, goneWallMs: number, returnedWallMs: number): void {
   const known = change.state.countedNodes.get(node);
-  const [sinceMs, endMs] = [recordedOf(change, goneMs), recordedOf(change, returnedMs)];
-  if (known === undefined || endMs <= sinceMs) return;
+  const [sinceMs, endRecordedMs] = [recordedOf(change, goneWallMs), recordedOf(change, returnedWallMs)];
+  if (known === undefined || endRecordedMs <= sinceMs) return;
   const parts = known.parts.map((part) => {
-    const changes = part.changes.flatMap(([startMs, before], at): Part['changes'] => {
-      const nextMs = part.changes[at + 1]?.[0] ?? Number.POSITIVE_INFINITY;
-      const [fromMs, untilMs] = [Math.max(startMs, sinceMs), Math.min(nextMs, endMs)];
-      if (fromMs >= untilMs || before === 'maintenance' || before === 'failed') return [[startMs, before]];
-      move(change, node, part.service, { fromMs, untilMs, before, after: 'failed' });
+    const changes = part.changes.flatMap(([startRecordedMs, before], at): Part['changes'] => {
+      const nextRecordedMs = part.changes[at + 1]?.[0] ?? Number.POSITIVE_INFINITY;
+      const [fromRecordedMs, untilRecordedMs] = [
+        Math.max(startRecordedMs, sinceMs),
+        Math.min(nextRecordedMs, endRecordedMs),
+      ];
+      if (fromRecordedMs >= untilRecordedMs || before === 'maintenance' || before === 'failed')
+        return [[startRecordedMs, before]];
+      move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after: 'failed' });
       return [
-        [startMs, before],
-        [fromMs, 'failed'],
-        [untilMs, before],
+        [startRecordedMs, before],
+        [fromRecordedMs, 'failed'],
+        [untilRecordedMs, before],
       ];
     });
     return { ...part, changes: changes.slice(-changesMax) };
   });
-  change.state.countedNodes.set(node, { ...known, changedMs: Math.max(known.changedMs, endMs), parts });
+  change.state.countedNodes.set(node, {
+    ...known,
+    changedRecordedMs: Math.max(known.changedRecordedMs, endRecordedMs),
+    parts,
+  });
 }
 
 function move(change: RecordChange, node: string, service: string, moved: Move): void {
   const [kind, name] = service === '' ? (['node', node] as const) : (['service', service] as const);
   const tracks = change.state.tracks[kind];
   const time = timeOf(change);
-  putTrack(tracks, name, withMove(trackOf(tracks, name) ?? emptyTrack(moved.fromMs), moved, time), time);
+  putTrack(
+    tracks,
+    name,
+    withMove(trackOf(tracks, name) ?? emptyTrack(moved.fromRecordedMs), moved, time),
+    time,
+  );
 }
 
 function isSame({ parts }: CountedNode, found: readonly PartHealth[]): boolean {
@@ -130,13 +151,13 @@ function healthOf({ changes }: Part): Health {
 }
 
 /** The time of this command. */
-function timeOf({ state, timeMs }: RecordChange): RecordTime {
-  state.recordTime = advance(state.recordTime, timeMs, state.elapsedMs);
+function timeOf({ state, wallMs }: RecordChange): RecordTime {
+  state.recordTime = advance(state.recordTime, wallMs, state.clusterMs);
   return state.recordTime;
 }
 
 /** Converts Unix milliseconds of this leader's clock. The result is within the time that this cluster has recorded. */
-function recordedOf(change: RecordChange, wallMs: number): number {
-  const { nowMs, ownSinceMs } = timeOf(change);
-  return Math.max(ownSinceMs, nowMs - Math.max(0, Math.round(change.timeMs - wallMs)));
+function recordedOf(change: RecordChange, atWallMs: number): number {
+  const { nowRecordedMs, ownSinceRecordedMs } = timeOf(change);
+  return Math.max(ownSinceRecordedMs, nowRecordedMs - Math.max(0, Math.round(change.wallMs - atWallMs)));
 }

@@ -16,14 +16,14 @@ export function restoreAvailability(
   saved: AvailabilityState,
   { isSameLog }: RestoreContext,
 ): void {
-  const { state, catalog, timeMs } = change;
+  const { state, catalog, wallMs } = change;
   // A restore can raise the time of the cluster, which is no jump of the wall clock.
   const before = state.recordTime;
-  const passed = advance(before, timeMs, before === null ? 0 : before.elapsedMs + timeMs - before.wallMs);
-  const time = { ...passed, elapsedMs: state.elapsedMs };
+  const passed = advance(before, wallMs, before === null ? 0 : before.clusterMs + wallMs - before.wallMs);
+  const time = { ...passed, clusterMs: state.clusterMs };
   state.recordTime = time;
   const nodes = new Set([...state.countedNodes.keys(), ...catalog.names(), ...state.absentNodes.keys()]);
-  for (const node of nodes) recordNode(change, node, timeMs);
+  for (const node of nodes) recordNode(change, node, wallMs);
   for (const name of state.tracks.service.present.keys()) recordMinimum(change, name);
   if (!isSameLog && saved.recordTime !== null) addEarlier(state, time, saved, saved.recordTime);
 }
@@ -34,20 +34,21 @@ function addEarlier(
   saved: AvailabilityState,
   savedTime: RecordTime,
 ): void {
-  const shiftMs = present.ownSinceMs - wallOf(present, present.ownSinceMs);
-  const recordedOf = (savedMs: number) => wallOf(savedTime, savedMs) + shiftMs;
-  const sinceMs = recordedOf(savedTime.sinceMs);
-  const endMs = Math.min(recordedOf(savedTime.nowMs), present.ownSinceMs);
-  if (sinceMs >= endMs) return;
-  const time = { ...present, sinceMs: Math.min(present.sinceMs, sinceMs) };
+  const shiftMs = present.ownSinceRecordedMs - wallOf(present, present.ownSinceRecordedMs);
+  const recordedOf = (savedRecordedMs: number) => wallOf(savedTime, savedRecordedMs) + shiftMs;
+  const sinceRecordedMs = recordedOf(savedTime.sinceRecordedMs);
+  const endMs = Math.min(recordedOf(savedTime.nowRecordedMs), present.ownSinceRecordedMs);
+  if (sinceRecordedMs >= endMs) return;
+  const time = { ...present, sinceRecordedMs: Math.min(present.sinceRecordedMs, sinceRecordedMs) };
   state.recordTime = time;
   for (const kind of subjectKinds) {
     const [tracks, from] = [state.tracks[kind], saved.tracks[kind]];
-    if (from.forgottenMs !== 0)
-      tracks.forgottenMs = Math.max(tracks.forgottenMs, recordedOf(from.forgottenMs));
+    if (from.forgottenRecordedMs !== 0)
+      tracks.forgottenRecordedMs = Math.max(tracks.forgottenRecordedMs, recordedOf(from.forgottenRecordedMs));
     for (const [name, row] of [...from.removed, ...from.present]) {
-      const removedMs = statusNow(row) === 'absent' ? recordedOf(row.recent.at(-1)![0]) : time.nowMs;
-      const own = trackOf(tracks, name) ?? emptyTrack(removedMs);
+      const removedRecordedMs =
+        statusNow(row) === 'absent' ? recordedOf(row.recent.at(-1)![0]) : time.nowRecordedMs;
+      const own = trackOf(tracks, name) ?? emptyTrack(removedRecordedMs);
       const missed = row.missed && ([recordedOf(row.missed[0]), recordedOf(row.missed[1])] as const);
       const untilMs = Math.min(endMs, own.recent[0]![0]);
       // The usual case must not unpack a year of every node in one command.
@@ -67,16 +68,16 @@ function addEarlier(
 
 /** The past of `own`, with the time before `endMs` from `earlier`. */
 function withEarlier(own: Track, earlier: readonly Period[], endMs: number): Period[] {
-  const [recentMs] = own.recent[0]!;
+  const [recentRecordedMs] = own.recent[0]!;
   const taken = earlier
     .filter(({ fromMs }) => fromMs < endMs)
     .map((period) => clipped(period, period.fromMs, Math.min(period.untilMs, endMs)));
-  const kept = pastPeriods(own.past, recentMs)
+  const kept = pastPeriods(own.past, recentRecordedMs)
     .filter(({ untilMs }) => untilMs > endMs)
     .map((period) => clipped(period, Math.max(period.fromMs, endMs), period.untilMs));
-  if (taken.length === 0) return pastPeriods(own.past, recentMs);
+  if (taken.length === 0) return pastPeriods(own.past, recentRecordedMs);
   const status = taken.at(-1)!.status === 'absent' ? 'absent' : 'unknown';
-  const between = { fromMs: endMs, untilMs: kept[0]?.fromMs ?? recentMs, status } as const;
+  const between = { fromMs: endMs, untilMs: kept[0]?.fromMs ?? recentRecordedMs, status } as const;
   return joined([...taken, between, ...kept]);
 }
 

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { SubjectKind } from '../../../proto/schema/rpc/availability.ts';
 import { healths } from './health.ts';
-import { keptFromMs, type RecordTime } from './time.ts';
+import { keptFromRecordedMs, type RecordTime } from './time.ts';
 import { statusNow, type Track } from './track.ts';
 
 /** The node itself (`id` and `service` are '') or an instance, with its newest changes: the oldest first, in recorded time. */
@@ -24,7 +24,7 @@ export const countedNode = z
     /** Its state in the catalog. */
     state: z.string(),
     /** Recorded time of its last change. No later change is dated before it. */
-    changedMs: z.int(),
+    changedRecordedMs: z.int(),
     parts: z.array(part).readonly(),
   })
   .readonly();
@@ -36,7 +36,7 @@ export interface Tracks {
   /** In the order of their removal. */
   readonly removed: Map<string, Track>;
   /** Recorded time up to which removed ones were forgotten early; 0 if none was. */
-  forgottenMs: number;
+  forgottenRecordedMs: number;
 }
 
 export interface AvailabilityState {
@@ -51,7 +51,7 @@ export const subjectKinds = ['service', 'node'] as const;
 export const removedMax = 10_000;
 
 export function emptyAvailability(): AvailabilityState {
-  const empty = (): Tracks => ({ present: new Map(), removed: new Map(), forgottenMs: 0 });
+  const empty = (): Tracks => ({ present: new Map(), removed: new Map(), forgottenRecordedMs: 0 });
   return { recordTime: null, tracks: { service: empty(), node: empty() }, countedNodes: new Map() };
 }
 
@@ -68,11 +68,12 @@ export function putTrack(tracks: Tracks, name: string, row: Track, time: RecordT
   }
   present.delete(name);
   removed.set(name, row);
-  const keptMs = keptFromMs(time);
+  const keptRecordedMs = keptFromRecordedMs(time);
   for (const [oldest, { recent }] of removed) {
-    const [removedMs] = recent.at(-1)!;
-    if (removedMs >= keptMs && removed.size <= removedMax) break;
-    if (removedMs >= keptMs) tracks.forgottenMs = Math.max(tracks.forgottenMs, removedMs);
+    const [removedRecordedMs] = recent.at(-1)!;
+    if (removedRecordedMs >= keptRecordedMs && removed.size <= removedMax) break;
+    if (removedRecordedMs >= keptRecordedMs)
+      tracks.forgottenRecordedMs = Math.max(tracks.forgottenRecordedMs, removedRecordedMs);
     removed.delete(oldest);
   }
 }

@@ -40,11 +40,11 @@ export const availabilityTable = defineTable({
     forgottenTracks: {
       schema: z.object({ service: z.int(), node: z.int() }),
       save: ({ tracks: { service, node } }) =>
-        service.forgottenMs + node.forgottenMs === 0
+        service.forgottenRecordedMs + node.forgottenRecordedMs === 0
           ? []
-          : [{ service: service.forgottenMs, node: node.forgottenMs }],
+          : [{ service: service.forgottenRecordedMs, node: node.forgottenRecordedMs }],
       load({ tracks }, row) {
-        for (const kind of subjectKinds) tracks[kind].forgottenMs = row[kind];
+        for (const kind of subjectKinds) tracks[kind].forgottenRecordedMs = row[kind];
       },
     },
     countedNode: {
@@ -58,7 +58,7 @@ export const availabilityTable = defineTable({
   commands: {},
   onEvent(change, { Kind }) {
     const leaderless = Kind === 'leader.elected' ? change.state.leaderless.at(-1) : undefined;
-    if (leaderless?.[1] === change.timeMs) recordLeaderless(change, leaderless[0]);
+    if (leaderless?.[1] === change.wallMs) recordLeaderless(change, leaderless[0]);
     return false;
   },
   onCatalogChange: (change, changes) => recordChanges(change, changes),

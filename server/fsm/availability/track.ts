@@ -35,21 +35,25 @@ const removedAtOnce = 32;
 const lateMs = 10 * 60_000;
 
 /** Without instances from this time on. */
-export function emptyTrack(fromMs: number): Track {
-  return { past: null, recent: [[fromMs, 0, 0, 0, 0, 0, 0]], missed: null };
+export function emptyTrack(fromRecordedMs: number): Track {
+  return { past: null, recent: [[fromRecordedMs, 0, 0, 0, 0, 0, 0]], missed: null };
 }
 
 export interface Move {
-  readonly fromMs: number;
+  readonly fromRecordedMs: number;
   /** Infinity for a change that lasts. */
-  readonly untilMs: number;
+  readonly untilRecordedMs: number;
   readonly before: Health;
   readonly after: Health;
 }
 
 /** One instance had another health than recorded. */
-export function withMove(known: Track, { fromMs, untilMs, before, after }: Move, time: RecordTime): Track {
-  return changed(known, fromMs, untilMs, time, (row) => {
+export function withMove(
+  known: Track,
+  { fromRecordedMs, untilRecordedMs, before, after }: Move,
+  time: RecordTime,
+): Track {
+  return changed(known, fromRecordedMs, untilRecordedMs, time, (row) => {
     if (before !== 'absent') row[healths.indexOf(before) + 1]! -= 1;
     if (after !== 'absent') row[healths.indexOf(after) + 1]! += 1;
   });
@@ -59,8 +63,8 @@ export function withMove(known: Track, { fromMs, untilMs, before, after }: Move,
 export function withMinimum(known: Track, minimum: number, time: RecordTime): Track {
   const last = known.recent.at(-1)!;
   if (last[minimumColumn] === minimum) return known;
-  const fromMs = time.nowMs - last[0] < 1_000 ? last[0] : time.nowMs;
-  return changed(known, fromMs, Number.POSITIVE_INFINITY, time, (row) => {
+  const fromRecordedMs = time.nowRecordedMs - last[0] < 1_000 ? last[0] : time.nowRecordedMs;
+  return changed(known, fromRecordedMs, Number.POSITIVE_INFINITY, time, (row) => {
     row[minimumColumn] = minimum;
   });
 }
@@ -70,10 +74,14 @@ export function statusNow({ recent }: Track): Status {
 }
 
 /** The periods of these counts, with the gaps of `time`. */
-export function recentPeriods(recent: readonly Counts[], untilMs: number, time: RecordTime): Period[] {
+export function recentPeriods(
+  recent: readonly Counts[],
+  untilRecordedMs: number,
+  time: RecordTime,
+): Period[] {
   const periods = recent.map((row, at) => ({
     fromMs: row[0],
-    untilMs: recent[at + 1]?.[0] ?? untilMs,
+    untilMs: recent[at + 1]?.[0] ?? untilRecordedMs,
     status: statusOf(row),
   }));
   return withGaps(periods, time.gaps);
@@ -90,22 +98,27 @@ function statusOf(row: Counts): Status {
 
 function changed(
   known: Track,
-  wantedMs: number,
-  untilMs: number,
+  wantedRecordedMs: number,
+  untilRecordedMs: number,
   time: RecordTime,
   edit: (row: number[]) => void,
 ): Track {
   const { past } = known;
   let { missed } = known;
   const recent = [...known.recent];
-  const firstMs = recent[0]![0];
-  if (wantedMs < firstMs && past === null) recent.unshift(emptyTrack(wantedMs).recent[0]!);
-  else if (wantedMs < firstMs - 1_000)
-    missed = [Math.min(wantedMs, missed?.[0] ?? wantedMs), Math.max(firstMs, missed?.[1] ?? firstMs)];
-  const fromMs = Math.max(wantedMs, recent[0]![0]);
-  if (fromMs < untilMs) {
-    const first = splitAt(recent, fromMs);
-    const end = untilMs === Number.POSITIVE_INFINITY ? recent.length : splitAt(recent, untilMs);
+  const firstRecordedMs = recent[0]![0];
+  if (wantedRecordedMs < firstRecordedMs && past === null)
+    recent.unshift(emptyTrack(wantedRecordedMs).recent[0]!);
+  else if (wantedRecordedMs < firstRecordedMs - 1_000)
+    missed = [
+      Math.min(wantedRecordedMs, missed?.[0] ?? wantedRecordedMs),
+      Math.max(firstRecordedMs, missed?.[1] ?? firstRecordedMs),
+    ];
+  const fromRecordedMs = Math.max(wantedRecordedMs, recent[0]![0]);
+  if (fromRecordedMs < untilRecordedMs) {
+    const first = splitAt(recent, fromRecordedMs);
+    const end =
+      untilRecordedMs === Number.POSITIVE_INFINITY ? recent.length : splitAt(recent, untilRecordedMs);
     for (let at = first; at < end; at++) {
       const row = recent[at]!.slice();
       edit(row);
@@ -119,25 +132,27 @@ function changed(
 }
 
 /** Makes counts begin at this time, and returns their index. */
-function splitAt(recent: Counts[], atMs: number): number {
-  const at = recent.findLastIndex((row) => row[0] <= atMs);
-  if (recent[at]![0] === atMs) return at;
-  recent.splice(at + 1, 0, recent[at]!.with(0, atMs) as unknown as Counts);
+function splitAt(recent: Counts[], atRecordedMs: number): number {
+  const at = recent.findLastIndex((row) => row[0] <= atRecordedMs);
+  if (recent[at]![0] === atRecordedMs) return at;
+  recent.splice(at + 1, 0, recent[at]!.with(0, atRecordedMs) as unknown as Counts);
   return at + 1;
 }
 
 /** How many of the oldest counts move to the past. It rather removes counts that did not change the status. */
-function countToMove(recent: Counts[], { nowMs, gaps }: RecordTime): number {
+function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): number {
   if (recent.length <= oldMax) return 0;
   const gap = gaps.at(-1);
-  const oldMs = (gap !== undefined && nowMs - gap.untilMs < lateMs ? gap.fromMs : nowMs) - lateMs;
-  if (recent[recent.length > recentMax ? 1 : oldMax]![0] < oldMs) {
+  const oldRecordedMs =
+    (gap !== undefined && nowRecordedMs - gap.untilRecordedMs < lateMs ? gap.fromRecordedMs : nowRecordedMs) -
+    lateMs;
+  if (recent[recent.length > recentMax ? 1 : oldMax]![0] < oldRecordedMs) {
     // A failure that is split within a gap would look as if an agent had seen it there.
     const isSplit = (row: Counts, at: number) =>
       statusOf(row) === 'down' &&
       statusOf(recent[at - 1]!) === 'down' &&
-      gaps.some(({ fromMs, untilMs }) => fromMs < row[0] && row[0] < untilMs);
-    const count = recent.findLastIndex((row, at) => at > 0 && row[0] < oldMs && !isSplit(row, at));
+      gaps.some(({ fromRecordedMs, untilRecordedMs }) => fromRecordedMs < row[0] && row[0] < untilRecordedMs);
+    const count = recent.findLastIndex((row, at) => at > 0 && row[0] < oldRecordedMs && !isSplit(row, at));
     if (count > 0) return count;
   }
   if (recent.length <= recentMax) return 0;

@@ -12,8 +12,8 @@ export interface NodeAbsence {
   readonly node: string;
   readonly nodeId: string;
   readonly state: 'failed' | 'left';
-  readonly goneMs: number;
-  readonly returnedMs: number;
+  readonly goneWallMs: number;
+  readonly returnedWallMs: number;
   readonly evidence: HealthEvent['Evidence'];
 }
 
@@ -29,7 +29,7 @@ export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsen
   const { state } = body;
   const offset = change.emit({
     Kind: `node.${state}`,
-    ObservedAt: new Date(body.goneMs).toISOString(),
+    ObservedAt: new Date(body.goneWallMs).toISOString(),
     Node,
     From: 'alive',
     To: state,
@@ -38,14 +38,14 @@ export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsen
     Evidence: body.evidence,
     Life: life,
   });
-  recordExit(change, row, offset, body.goneMs);
-  recordReturn(change, Node, body.returnedMs);
+  recordExit(change, row, offset, body.goneWallMs);
+  recordReturn(change, Node, body.returnedWallMs);
   const services = change.catalog.servicesOf(Node);
   const checks = change.catalog.checksOf(Node);
   const losesRows = state === 'left' && !change.state.servers.has(row.id);
   if (losesRows) change.catalog.clearNode(Node, change.index);
   change.catalog.putNode({ ...row, life: life + 1, modifyIndex: change.index });
-  const returned = { ObservedAt: new Date(body.returnedMs).toISOString(), Cause: 'late' } as const;
+  const returned = { ObservedAt: new Date(body.returnedWallMs).toISOString(), Cause: 'late' } as const;
   change.emit({
     Kind: state === 'failed' ? 'node.recovered' : 'node.joined',
     Node,

@@ -44,7 +44,7 @@ export interface NodeFailed {
   readonly life: number;
   readonly evidence: HealthEvent['Evidence'];
   /** When gossip detected it, if that was before there was a leader. Unix milliseconds of the leader's clock. */
-  readonly observedMs?: number;
+  readonly observedWallMs?: number;
 }
 
 export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed): ApplyResult {
@@ -52,19 +52,19 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
   if (row?.state !== 'alive') return unchanged;
   change.catalog.putNode({ ...row, state: 'failed', modifyIndex: change.index });
   updateSerfHealth(change, row.name, 'critical', failedOutput);
-  const { observedMs } = body;
+  const { observedWallMs } = body;
   const offset = change.emit({
     Kind: 'node.failed',
-    ...(observedMs !== undefined && { ObservedAt: new Date(observedMs).toISOString() }),
+    ...(observedWallMs !== undefined && { ObservedAt: new Date(observedWallMs).toISOString() }),
     Node: row.name,
     From: row.state,
     To: 'failed',
     Output: failedOutput,
-    Cause: observedMs === undefined ? 'probe' : 'late',
+    Cause: observedWallMs === undefined ? 'probe' : 'late',
     Evidence: body.evidence,
     Life: row.life,
   });
-  recordExit(change, row, offset, observedMs ?? change.timeMs);
+  recordExit(change, row, offset, observedWallMs ?? change.wallMs);
   return {};
 }
 
@@ -79,17 +79,17 @@ export function applyNodeLeft(
   change.catalog.putNode({ ...row, state: 'left', modifyIndex: change.index });
   if (change.state.servers.has(row.id)) updateSerfHealth(change, row.name, 'critical', leftOutput);
   else change.catalog.clearNode(row.name, change.index);
-  const { observedMs } = body;
+  const { observedWallMs } = body;
   const offset = change.emit({
     Kind: 'node.left',
-    ...(observedMs !== undefined && { ObservedAt: new Date(observedMs).toISOString() }),
+    ...(observedWallMs !== undefined && { ObservedAt: new Date(observedWallMs).toISOString() }),
     Node: row.name,
     From: row.state,
     To: 'left',
-    Cause: observedMs === undefined ? body.cause : 'late',
+    Cause: observedWallMs === undefined ? body.cause : 'late',
     Life: row.life,
   });
-  recordExit(change, row, offset, observedMs ?? change.timeMs);
+  recordExit(change, row, offset, observedWallMs ?? change.wallMs);
   return {};
 }
 

@@ -42,7 +42,7 @@ export function applyJournal(
   const row = upsertAgentNode(change, body.identity);
   if ('error' in row) return row;
   // The node has joined or returned now, whenever its records were observed.
-  if (change.events.length > 0) recordNode(change, row.name, change.timeMs);
+  if (change.events.length > 0) recordNode(change, row.name, change.wallMs);
   const beforeRecord = availabilityRecorder(change, row.name);
   const rows = new LimitedRows(change, row.name, body.limit);
   let firstRefused: JournalRecord | undefined;
@@ -83,14 +83,14 @@ function availabilityRecorder(change: RecordChange, node: string): (record: Jour
   const checks = new Set<string>();
   let firstMs: number | null = null;
   return (record) => {
-    const observedMs = observedMsOf(change, record);
+    const observedWallMs = observedMsOf(change, record);
     const isRepeated = record.kind === 'check.status' && checks.has(record.check);
-    if (firstMs !== null && (isRepeated || observedMs - firstMs > togetherMs)) {
+    if (firstMs !== null && (isRepeated || observedWallMs - firstMs > togetherMs)) {
       recordNode(change, node, firstMs);
       checks.clear();
       firstMs = null;
     }
-    firstMs ??= observedMs;
+    firstMs ??= observedWallMs;
     if (record.kind === 'check.status') checks.add(record.check);
   };
 }
@@ -116,11 +116,11 @@ const clockToleranceMs = 1_000;
  * Otherwise it is the leader's time minus the age of the record, so that a wrong clock cannot date events into the future or
  * the past.
  */
-function observedMsOf({ timeMs }: Change, { observedAtMs, ageMs }: JournalRecord): number {
-  const byLeaderMs = Math.max(0, timeMs - (ageMs ?? Math.max(0, timeMs - observedAtMs)));
-  return Math.abs(observedAtMs - byLeaderMs) <= clockToleranceMs
-    ? Math.min(observedAtMs, timeMs)
-    : byLeaderMs;
+function observedMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: JournalRecord): number {
+  const byLeaderWallMs = Math.max(0, wallMs - (ageMs ?? Math.max(0, wallMs - observedAtWallMs)));
+  return Math.abs(observedAtWallMs - byLeaderWallMs) <= clockToleranceMs
+    ? Math.min(observedAtWallMs, wallMs)
+    : byLeaderWallMs;
 }
 
 function applyRecord(
@@ -130,12 +130,12 @@ function applyRecord(
   rows: LimitedRows,
 ): void {
   const { revision } = record;
-  const observedMs = observedMsOf(change, record);
-  const marks = { Revision: revision, ObservedAt: new Date(observedMs).toISOString() };
+  const observedWallMs = observedMsOf(change, record);
+  const marks = { Revision: revision, ObservedAt: new Date(observedWallMs).toISOString() };
   const byAgent: EventMeta = { Cause: 'check', ...marks };
-  const observedElapsedMs = change.state.elapsedMs - (change.timeMs - observedMs);
+  const observedClusterMs = change.state.clusterMs - (change.wallMs - observedWallMs);
   const startedAgo = (check: string, agoMs: number) =>
-    setIn(change.state.checkStarts, node, check, observedElapsedMs - agoMs);
+    setIn(change.state.checkStarts, node, check, observedClusterMs - agoMs);
   switch (record.kind) {
     case 'check.status':
       if (record.sinceRestartMs !== undefined && change.catalog.check(node, record.check) !== undefined) {
@@ -168,7 +168,7 @@ function applyRecord(
         Evidence: {
           Count: record.count,
           Since: new Date(
-            Math.max(0, observedMs - Math.max(0, record.observedAtMs - record.sinceMs)),
+            Math.max(0, observedWallMs - Math.max(0, record.observedAtWallMs - record.sinceWallMs)),
           ).toISOString(),
         },
         ...marks,

@@ -18,9 +18,9 @@ export interface Applicant {
 
 const newToken = 'run `rollcall join-token create` on a server for a new one';
 
-export function joinTokenState(token: JoinTokenRow, nowMs: number): ListedJoinToken['state'] {
+export function joinTokenState(token: JoinTokenRow, nowWallMs: number): ListedJoinToken['state'] {
   if (token.isRevoked) return 'revoked';
-  if (token.expiresMs <= nowMs) return 'expired';
+  if (token.expiresWallMs <= nowWallMs) return 'expired';
   return token.usesMax !== null && token.uses >= token.usesMax ? 'used' : 'valid';
 }
 
@@ -31,11 +31,11 @@ export function isRepetition(state: State, { host, joinSecretHash }: Applicant):
 }
 
 /** Null if the host may enroll. Without a usable token it takes constant time, and reveals nothing about other nodes. */
-export function refusalOf(state: State, applicant: Applicant, nowMs: number): Refusal | null {
+export function refusalOf(state: State, applicant: Applicant, nowWallMs: number): Refusal | null {
   const { host } = applicant;
   const row = state.enrolledNodes.get(host.node);
   const isSameHost = row?.publicKey === host.publicKey;
-  const unusable = tokenProblem(state, applicant, nowMs);
+  const unusable = tokenProblem(state, applicant, nowWallMs);
   if (unusable !== null)
     return { outcome: 'refused', message: unusable, isEnrolled: isSameHost && row.role === host.role };
   const owner = isSameHost ? undefined : nodeWithKey(state, host.publicKey);
@@ -61,18 +61,18 @@ function nodeWithKey({ enrolledNodes }: State, publicKey: string): string | unde
   return undefined;
 }
 
-function tokenProblem(state: State, applicant: Applicant, nowMs: number): string | null {
+function tokenProblem(state: State, applicant: Applicant, nowWallMs: number): string | null {
   const token = state.joinTokens.get(joinTokenId(applicant.joinSecretHash));
   if (token?.secretHash !== applicant.joinSecretHash)
     return `the servers do not know this join token: ${newToken}`;
   if (token.role !== applicant.host.role) return `this join token is for the role ${token.role}`;
-  switch (joinTokenState(token, nowMs)) {
+  switch (joinTokenState(token, nowWallMs)) {
     case 'valid':
       return null;
     case 'revoked':
       return `the join token was revoked: ${newToken}`;
     case 'expired':
-      return `the join token expired at ${new Date(token.expiresMs).toISOString().slice(0, 19)}Z: ${newToken}`;
+      return `the join token expired at ${new Date(token.expiresWallMs).toISOString().slice(0, 19)}Z: ${newToken}`;
     case 'used':
       if (isRepetition(state, applicant)) return null;
       return `the join token is used up (it was for ${token.usesMax === 1 ? 'one host' : `${token.usesMax} hosts`}): ${newToken}`;

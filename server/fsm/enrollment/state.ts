@@ -48,7 +48,7 @@ export function ensureReadPolicy({ state: { acl }, index }: EnrollmentChange): v
 
 /** Stores the node and creates its tokens. An earlier row of this name loses its tokens, and its key if that is another one. */
 export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, datacenter: string): void {
-  const { state, index, timeMs } = change;
+  const { state, index, wallMs } = change;
   const { node, role, secretHashes, accessorIds } = row;
   const before = state.enrolledNodes.get(node);
   if (before?.publicKey === row.publicKey) removeTokens(change, before);
@@ -73,8 +73,8 @@ export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, dat
       enrolled: { node, purpose },
       serviceIdentities: [],
       local: false,
-      createdMs: timeMs,
-      expiresMs: null,
+      createdWallMs: wallMs,
+      expiresWallMs: null,
       createIndex: index,
       modifyIndex: index,
     });

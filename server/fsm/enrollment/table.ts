@@ -131,7 +131,7 @@ function applyEnroll(
   body: Applicant & TokenFields,
 ): ApplyResult<{ refusal: Refusal | null }> {
   const { state } = change;
-  const refusal = refusalOf(state, body, change.timeMs);
+  const refusal = refusalOf(state, body, change.wallMs);
   if (refusal !== null) return { refusal };
   const { host, accessorIds, datacenter } = body;
   const id = joinTokenId(body.joinSecretHash);
@@ -158,7 +158,7 @@ function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraf
   if (joinTokens.has(id)) return unchanged;
   // Tokens that no longer work stay until their place is needed, so that a host is told why.
   if (joinTokens.size >= sharedLimits.join_tokens.max) {
-    const unusable = [...joinTokens].filter(([, row]) => joinTokenState(row, change.timeMs) !== 'valid');
+    const unusable = [...joinTokens].filter(([, row]) => joinTokenState(row, change.wallMs) !== 'valid');
     // The list of tokens is the only one that has hosts that never started.
     const withHosts = new Set([...enrolledNodes.values()].map((row) => row.joinTokenId));
     const ended = unusable.find(([other]) => !withHosts.has(other)) ?? unusable[0];

@@ -75,10 +75,10 @@ export function applyDefinitions(
     const run = state.cronRuns.get(name) ?? {
       name,
       secret: schedule.secret,
-      startedMs: null,
-      reportedMs: null,
+      startedWallMs: null,
+      reportedWallMs: null,
     };
-    setCronRun(state, name, { ...run, dueMs: null });
+    setCronRun(state, name, { ...run, dueWallMs: null });
   }
   state.fleetRevision = index;
   return { event };
@@ -198,27 +198,32 @@ export function applyMaintenance(
 
 export type CronPing = { readonly secret: string } & (
   | { readonly status: 'started'; readonly graceMs: number }
-  | { readonly status: 'passing' | 'critical'; readonly output: string; readonly dueMs: number }
+  | { readonly status: 'passing' | 'critical'; readonly output: string; readonly dueWallMs: number }
 );
 
 export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult {
-  const { state, timeMs } = change;
+  const { state, wallMs } = change;
   const run = state.cronRuns.get(state.cronSecrets.get(ping.secret) ?? '');
   if (run === undefined) return reject('NOT_FOUND', 'no cron job has this URL');
   if (ping.status === 'started') {
-    const dueMs = Math.min(run.dueMs ?? Number.POSITIVE_INFINITY, timeMs + ping.graceMs);
-    setCronRun(state, run.name, { ...run, dueMs, startedMs: timeMs });
+    const dueWallMs = Math.min(run.dueWallMs ?? Number.POSITIVE_INFINITY, wallMs + ping.graceMs);
+    setCronRun(state, run.name, { ...run, dueWallMs, startedWallMs: wallMs });
   } else {
-    setCronRun(state, run.name, { ...run, dueMs: ping.dueMs, startedMs: null, reportedMs: timeMs });
+    setCronRun(state, run.name, {
+      ...run,
+      dueWallMs: ping.dueWallMs,
+      startedWallMs: null,
+      reportedWallMs: wallMs,
+    });
     setCronStatus(change, run.name, ping, 'check');
   }
   return {};
 }
 
-/** Has no effect if a report has changed `dueMs` since. Either sets the first deadline, or marks the job as late. */
+/** Has no effect if a report has changed `dueWallMs` since. Either sets the first deadline, or marks the job as late. */
 export type CronDeadline = { readonly name: string } & (
-  | { readonly dueMs: null; readonly firstDueMs: number }
-  | { readonly dueMs: number; readonly output: string }
+  | { readonly dueWallMs: null; readonly firstDueWallMs: number }
+  | { readonly dueWallMs: number; readonly output: string }
 );
 
 export function applyCronDeadlines(
@@ -226,11 +231,11 @@ export function applyCronDeadlines(
   { jobs }: { jobs: readonly CronDeadline[] },
 ): ApplyResult {
   const { state } = change;
-  const current = jobs.filter(({ name, dueMs }) => state.cronRuns.get(name)?.dueMs === dueMs);
+  const current = jobs.filter(({ name, dueWallMs }) => state.cronRuns.get(name)?.dueWallMs === dueWallMs);
   for (const job of current) {
-    if (job.dueMs !== null)
+    if (job.dueWallMs !== null)
       setCronStatus(change, job.name, { status: 'critical', output: job.output }, 'ttl');
-    else setCronRun(state, job.name, { ...state.cronRuns.get(job.name)!, dueMs: job.firstDueMs });
+    else setCronRun(state, job.name, { ...state.cronRuns.get(job.name)!, dueWallMs: job.firstDueWallMs });
   }
   return current.length === 0 ? unchanged : {};
 }

@@ -28,8 +28,8 @@ export function restoreFleet(change: Change<FleetState>, saved: CoreState & Flee
   }
   for (const name of runsBefore.keys()) setCronRun(state, name, null);
   for (const { name, source } of state.fleet.cron_jobs.values()) {
-    const run = runsBefore.get(name) ?? { ...saved.cronRuns.get(name)!, startedMs: null };
+    const run = runsBefore.get(name) ?? { ...saved.cronRuns.get(name)!, startedWallMs: null };
     // The snapshot lacks the runs since then, so its deadlines would make every job late.
-    setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : { ...run, dueMs: null });
+    setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : { ...run, dueWallMs: null });
   }
 }

@@ -17,11 +17,11 @@ export const cronRun = z.object({
   /** Part of its URL. Must not be shown without `operator:write`. */
   secret: z.string(),
   /** The job is late without a success until then. Null until the leader has computed it: servers may have different time zone data. */
-  dueMs: z.number().nullable(),
+  dueWallMs: z.number().nullable(),
   /** Of a run that has reported its start, but not its end. */
-  startedMs: z.number().nullable(),
+  startedWallMs: z.number().nullable(),
   /** When a run last reported its end. */
-  reportedMs: z.number().nullable(),
+  reportedWallMs: z.number().nullable(),
 });
 export type CronRun = Readonly<z.infer<typeof cronRun>>;
 

@@ -57,7 +57,7 @@ export function applyCreate(change: SessionChange, body: { id: string; session: 
     ...session,
     node: node.name,
     id,
-    createdMs: change.timeMs,
+    createdWallMs: change.wallMs,
     createIndex: change.index,
   });
   return {};
@@ -104,7 +104,7 @@ export function applyExpire(
 }
 
 /** Whether `applyExpire` has a wait to handle at this time. */
-export function hasDueWait(state: SessionsState, now: Pick<StateHead, 'term' | 'elapsedMs'>): boolean {
+export function hasDueWait(state: SessionsState, now: Pick<StateHead, 'term' | 'clusterMs'>): boolean {
   const waits = [...state.lockDelays.values(), ...state.restarts.values()];
   return waits.some((wait) => wait.term !== now.term || isOver(wait, now));
 }
@@ -162,7 +162,7 @@ function reasonsOf(
       const failedMs = change.catalog.node(Node)?.state === 'alive' ? Date.parse(event.ObservedAt) : Infinity;
       return (session) =>
         isBound(session, serfHealth) &&
-        session.createdMs <= failedMs && { cause: 'probe', text: 'its node has failed' };
+        session.createdWallMs <= failedMs && { cause: 'probe', text: 'its node has failed' };
     }
     case 'node.left':
     case 'node.retired':

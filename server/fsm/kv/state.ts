@@ -9,22 +9,22 @@ import type { KeyStore } from './key-store.ts';
  * A wait in the time of the cluster. That time can jump ahead when another server becomes the leader, so a wait counts only within one
  * term, and a new leader starts it again. `term` is 0 until it has started. `index` is that of the entry that caused it.
  */
-export const wait = z.object({ durationMs: z.number(), index: count, term: count, endMs: z.number() });
+export const wait = z.object({ durationMs: z.number(), index: count, term: count, endClusterMs: z.number() });
 export type Wait = Readonly<z.infer<typeof wait>>;
 
-type Now = Pick<StateHead, 'term' | 'elapsedMs'>;
+type Now = Pick<StateHead, 'term' | 'clusterMs'>;
 
 /** The time of an entry is that of its proposal, and clients see it only after its commit. So the leader starts this wait with a later entry. */
 export function pendingWait(index: number, durationMs: number): Wait {
-  return { durationMs, index, term: 0, endMs: 0 };
+  return { durationMs, index, term: 0, endClusterMs: 0 };
 }
 
-export function startWait<Row extends Wait>({ term, elapsedMs }: Now, wait: Row): Row {
-  return { ...wait, term, endMs: elapsedMs + wait.durationMs };
+export function startWait<Row extends Wait>({ term, clusterMs }: Now, wait: Row): Row {
+  return { ...wait, term, endClusterMs: clusterMs + wait.durationMs };
 }
 
-export function isOver({ term, endMs }: Wait, now: Now): boolean {
-  return term === now.term && endMs <= now.elapsedMs;
+export function isOver({ term, endClusterMs }: Wait, now: Now): boolean {
+  return term === now.term && endClusterMs <= now.clusterMs;
 }
 
 /** A node with sessions that was shut down. `offset` is that of its `node.left`. */

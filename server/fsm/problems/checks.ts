@@ -42,7 +42,7 @@ export function onCheckStatus(change: ProblemChange, event: HealthEvent): void {
     serviceName: event.ServiceName,
   };
   if (event.Kind === 'check.added') {
-    setIn(state.checkStarts, node, check, at.elapsedMs);
+    setIn(state.checkStarts, node, check, at.clusterMs);
     inheritProblem(change, subject, at);
   }
   observe(change, subject, status, event.Output, at);
@@ -70,21 +70,21 @@ function observe(
 
 /** Whether an agent registers a check without its earlier result. After a power cut its row still exists, so there is no `check.added`. */
 export function startsAnew(
-  { state, catalog, timeMs }: ProblemChange,
+  { state, catalog, wallMs }: ProblemChange,
   node: string,
   { id, status }: { readonly id: string; readonly status: string },
 ): boolean {
   if (status === 'passing' || catalog.check(node, id)?.status !== 'passing') return false;
   const failure = state.problems.get(node)?.get('');
-  const hasReturned = failure !== undefined && timeMs - (failure.ended?.atMs ?? timeMs) <= registerMs;
+  const hasReturned = failure !== undefined && wallMs - (failure.ended?.atWallMs ?? wallMs) <= registerMs;
   return hasReturned || status === 'pending';
 }
 
 /** Null if the check has passed. */
 export function startOf({ state, catalog }: ProblemChange, node: string, id: string): ProblemRow['start'] {
-  const elapsedMs = state.checkStarts.get(node)?.get(id);
-  if (elapsedMs === undefined) return null;
-  return { elapsedMs, periodMs: startPeriodOf(catalog.check(node, id) ?? { id, definition: {} }) };
+  const clusterMs = state.checkStarts.get(node)?.get(id);
+  if (clusterMs === undefined) return null;
+  return { clusterMs, periodMs: startPeriodOf(catalog.check(node, id) ?? { id, definition: {} }) };
 }
 
 /** Schedulers register a restarted instance with new ids. Its check takes over the problem of a removed check with the same names. */
@@ -102,15 +102,15 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
           (other.paused === 'deregistered' || (other.ended?.status === '' && isStarting(other))) &&
           catalog.check(node, other.subject.check) === undefined,
       )
-      .sort((a, b) => b.countedElapsedMs - a.countedElapsedMs)[0];
+      .sort((a, b) => b.countedClusterMs - a.countedClusterMs)[0];
   if (row === undefined) return;
   if (row.subject.check !== check) deleteIn(state.problems, node, row.subject.check);
   put(change, { ...afterReturn(row, at), subject });
 }
 
 /** A start period that a shutdown has interrupted begins again. */
-function afterReturn(row: ProblemRow, { elapsedMs }: Moment): ProblemRow {
-  return row.paused === 'left' && isStarting(row) ? restarted(row, elapsedMs) : row;
+function afterReturn(row: ProblemRow, { clusterMs }: Moment): ProblemRow {
+  return row.paused === 'left' && isStarting(row) ? restarted(row, clusterMs) : row;
 }
 
 /** For `check.removed` and `service.deregistered`. */
@@ -136,7 +136,7 @@ function endsInFailure({ catalog }: ProblemChange, { subject: { node, check } }:
  * removal, so that the instance which ends such a crash loop has its whole period. A problem of the service already reports the loop.
  */
 function afterRemoval({ state }: ProblemChange, row: ProblemRow, at: Moment): ProblemRow {
-  if (row.subject.service === '' || !isFailing(row) || !isStarting(counted(row, at.elapsedMs))) return row;
+  if (row.subject.service === '' || !isFailing(row) || !isStarting(counted(row, at.clusterMs))) return row;
   const { node, serviceName, checkName } = row.subject;
   if (state.problems.get('')?.get(serviceName)?.ended === null) return row;
   const failedStarts = newestRows(state).filter(
@@ -149,15 +149,15 @@ function afterRemoval({ state }: ProblemChange, row: ProblemRow, at: Moment): Pr
   );
   // One problem stands for the whole loop, as long as its row is kept.
   if (!failedStarts.every(isStarting)) return row;
-  let startMs = row.start!.elapsedMs;
+  let startMs = row.start!.clusterMs;
   for (let restarts = 0; restarts <= restartsMax; restarts++) {
     const before = failedStarts.filter(
-      (other) => other.countedElapsedMs <= startMs && other.start!.elapsedMs < startMs,
+      (other) => other.countedClusterMs <= startMs && other.start!.clusterMs < startMs,
     );
     if (before.length === 0) return row;
-    startMs = before.reduce((newestMs, { start }) => Math.max(newestMs, start!.elapsedMs), -Infinity);
+    startMs = before.reduce((newestMs, { start }) => Math.max(newestMs, start!.clusterMs), -Infinity);
   }
-  return { ...row, start: { elapsedMs: row.start!.elapsedMs, periodMs: 0 } };
+  return { ...row, start: { clusterMs: row.start!.clusterMs, periodMs: 0 } };
 }
 
 /** A server still has its checks when it returns. Other agents register theirs again, unless they were removed meanwhile. */
@@ -166,9 +166,9 @@ export function resumeChecks(change: ProblemChange, node: string, at: Moment): v
   for (const row of rowsOf(state, node)) {
     if (row.ended !== null || catalog.check(node, row.subject.check) !== undefined) continue;
     put(change, {
-      ...counted(row, at.elapsedMs),
+      ...counted(row, at.clusterMs),
       paused: row.paused || 'left',
-      expiresElapsedMs: state.elapsedMs + registerMs,
+      expiresClusterMs: state.clusterMs + registerMs,
     });
   }
   for (const { id, status, output, modifyIndex } of catalog.checksOf(node)) {
@@ -177,7 +177,7 @@ export function resumeChecks(change: ProblemChange, node: string, at: Moment): v
     const row = state.problems.get(node)?.get(id);
     if (row !== undefined && isFailing(row)) continue;
     if (row !== undefined) put(change, afterReturn(row, at));
-    setIn(state.checkStarts, node, id, at.elapsedMs);
+    setIn(state.checkStarts, node, id, at.clusterMs);
     observe(change, subjectOf(catalog, node, id), status, output, at);
   }
 }

@@ -17,41 +17,41 @@ import {
 const deleteSlackMs = 60_000;
 
 /** The command that the leader has to propose at this time of the cluster, or null. */
-export function dueCommand(state: ProblemsState, { elapsedMs }: { readonly elapsedMs: number }) {
+export function dueCommand(state: ProblemsState, { clusterMs }: { readonly clusterMs: number }) {
   const isDue =
-    missingNodes(state, elapsedMs).length > 0 ||
-    removedRows(state, elapsedMs).length > 0 ||
-    oldRows(state, elapsedMs - deleteSlackMs).length > 0 ||
-    [...state.retiringNodes.values()].some((untilMs) => untilMs <= elapsedMs);
+    missingNodes(state, clusterMs).length > 0 ||
+    removedRows(state, clusterMs).length > 0 ||
+    oldRows(state, clusterMs - deleteSlackMs).length > 0 ||
+    [...state.retiringNodes.values()].some((untilMs) => untilMs <= clusterMs);
   return isDue ? ({ kind: 'problems.expire', v: 1 } as const) : null;
 }
 
 export function applyExpire(change: ProblemChange, _body: object): ApplyResult {
   const { state } = change;
-  const { elapsedMs } = state;
-  for (const absent of missingNodes(state, elapsedMs)) reportMissing(change, absent);
-  for (const row of removedRows(state, elapsedMs)) {
+  const { clusterMs } = state;
+  for (const absent of missingNodes(state, clusterMs)) reportMissing(change, absent);
+  for (const row of removedRows(state, clusterMs)) {
     if (isWaitingForChecks(row)) updateService(change, row.subject.serviceName);
     else end(change, row, momentOf(change), '');
   }
-  for (const row of oldRows(state, elapsedMs)) {
+  for (const row of oldRows(state, clusterMs)) {
     if (!state.earlierProblems.delete(row.id)) deleteIn(state.problems, ...placeOf(row.subject));
   }
   for (const [node, untilMs] of state.retiringNodes)
-    if (untilMs <= elapsedMs) state.retiringNodes.delete(node);
+    if (untilMs <= clusterMs) state.retiringNodes.delete(node);
   return {};
 }
 
-function missingNodes({ absentNodes }: ProblemsState, elapsedMs: number): AbsentNode[] {
+function missingNodes({ absentNodes }: ProblemsState, clusterMs: number): AbsentNode[] {
   return [...absentNodes.values()].filter(
-    ({ missingElapsedMs }) => (missingElapsedMs ?? Infinity) <= elapsedMs,
+    ({ missingClusterMs }) => (missingClusterMs ?? Infinity) <= clusterMs,
   );
 }
 
 /** A service that lost its instances in a shutdown keeps its problem as long as they keep theirs. */
-function removedRows(state: ProblemsState, elapsedMs: number): ProblemRow[] {
+function removedRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
   const open = newestRows(state).filter(({ ended }) => ended === null);
-  const expired = open.filter((row) => isExpired(row, elapsedMs));
+  const expired = open.filter((row) => isExpired(row, clusterMs));
   if (expired.length === 0) return [];
   const staying = new Set(
     open
@@ -61,10 +61,10 @@ function removedRows(state: ProblemsState, elapsedMs: number): ProblemRow[] {
   return expired.filter((row) => isWaitingForChecks(row) || !row.causes.some((key) => staying.has(key)));
 }
 
-function oldRows(state: ProblemsState, elapsedMs: number): ProblemRow[] {
-  return allRows(state).filter((row) => row.ended !== null && isExpired(row, elapsedMs));
+function oldRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
+  return allRows(state).filter((row) => row.ended !== null && isExpired(row, clusterMs));
 }
 
-function isExpired({ expiresElapsedMs }: ProblemRow, elapsedMs: number): boolean {
-  return expiresElapsedMs !== null && expiresElapsedMs <= elapsedMs;
+function isExpired({ expiresClusterMs }: ProblemRow, clusterMs: number): boolean {
+  return expiresClusterMs !== null && expiresClusterMs <= clusterMs;
 }

@@ -29,17 +29,17 @@ export const outputLengthMax = 2_000;
 /** When something was observed, and the event that tells it. */
 export interface Moment {
   readonly wallMs: number;
-  readonly elapsedMs: number;
+  readonly clusterMs: number;
   readonly offset: number;
   readonly isMarked: boolean;
 }
 
 /** Default: the time of the command. */
-export function momentOf({ state, timeMs }: Change, event?: HealthEvent): Moment {
-  const wallMs = event?.ObservedAt ? Math.min(timeMs, Date.parse(event.ObservedAt)) : timeMs;
+export function momentOf({ state, wallMs }: Change, event?: HealthEvent): Moment {
+  const observedWallMs = event?.ObservedAt ? Math.min(wallMs, Date.parse(event.ObservedAt)) : wallMs;
   return {
-    wallMs,
-    elapsedMs: state.elapsedMs - (timeMs - wallMs),
+    wallMs: observedWallMs,
+    clusterMs: state.clusterMs - (wallMs - observedWallMs),
     offset: event?.Offset ?? state.events.last,
     isMarked: event?.Suppressed !== undefined,
   };
@@ -50,23 +50,23 @@ export function isFailing(row: ProblemRow): boolean {
 }
 
 /** The row with its durations at this time of the cluster. */
-export function counted(row: ProblemRow, elapsedMs: number): ProblemRow {
-  const addedMs = elapsedMs - row.countedElapsedMs;
+export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
+  const addedMs = clusterMs - row.countedClusterMs;
   if (!isFailing(row) || addedMs <= 0) return row;
   const criticalMs = row.criticalMs + (row.status === 'warning' ? 0 : addedMs);
-  return { ...row, failingMs: row.failingMs + addedMs, criticalMs, countedElapsedMs: elapsedMs };
+  return { ...row, failingMs: row.failingMs + addedMs, criticalMs, countedClusterMs: clusterMs };
 }
 
 /** For a row that `counted` has returned. */
-export function isStarting({ start, countedElapsedMs }: ProblemRow): boolean {
-  return start !== null && start.periodMs > 0 && countedElapsedMs < start.elapsedMs + start.periodMs;
+export function isStarting({ start, countedClusterMs }: ProblemRow): boolean {
+  return start !== null && start.periodMs > 0 && countedClusterMs < start.clusterMs + start.periodMs;
 }
 
 /** After a restart in its start period, the period counts from `fromMs`. In a crash loop it is over. */
 export function restarted(row: ProblemRow, fromMs: number): ProblemRow {
   const { periodMs } = row.start!;
-  const elapsedMs = row.restarts < restartsMax ? fromMs : row.countedElapsedMs - periodMs;
-  return { ...row, start: { elapsedMs, periodMs }, restarts: row.restarts + 1 };
+  const clusterMs = row.restarts < restartsMax ? fromMs : row.countedClusterMs - periodMs;
+  return { ...row, start: { clusterMs, periodMs }, restarts: row.restarts + 1 };
 }
 
 export type Failure = Pick<ProblemRow, 'subject' | 'status' | 'output' | 'start' | 'causes'>;
@@ -75,7 +75,7 @@ export type Failure = Pick<ProblemRow, 'subject' | 'status' | 'output' | 'start'
 export function fail(change: ProblemChange, failure: Failure, at: Moment): ProblemRow {
   const [node, place] = placeOf(failure.subject);
   const known = change.state.problems.get(node)?.get(place);
-  const before = known && continued(counted(known, at.elapsedMs), failure, at);
+  const before = known && continued(counted(known, at.clusterMs), failure, at);
   if (known !== undefined && before === undefined) keepEarlier(change, known);
   const output = failure.output.slice(0, outputLengthMax);
   if (known !== undefined && isFailing(known) && known.status === failure.status) {
@@ -85,7 +85,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   const isCritical = failure.status !== 'warning';
   const isWorse = row.ended !== null || (isCritical && row.status === 'warning');
   // As with failures, only critical times that are close together add up.
-  const wasLongWarning = known?.status === 'warning' && at.elapsedMs - known.countedElapsedMs > reopenMs;
+  const wasLongWarning = known?.status === 'warning' && at.clusterMs - known.countedClusterMs > reopenMs;
   return put(change, {
     ...row,
     ...failure,
@@ -94,18 +94,18 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
     severityOffset: isWorse ? at.offset : row.severityOffset,
     criticalMs: isCritical && wasLongWarning ? 0 : row.criticalMs,
     earlierMs: row.ended?.status === 'passing' && row.subject.service !== '' ? row.failingMs : row.earlierMs,
-    criticalSinceMs: row.criticalSinceMs ?? (isCritical ? at.wallMs : null),
-    countedElapsedMs: Math.max(row.countedElapsedMs, at.elapsedMs),
+    criticalSinceWallMs: row.criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
+    countedClusterMs: Math.max(row.countedClusterMs, at.clusterMs),
     isMarked: at.isMarked,
     paused: '',
     ended: null,
-    expiresElapsedMs: null,
+    expiresClusterMs: null,
   });
 }
 
 /** The row with the start period that applies from now on; undefined if the failure is a new problem. */
 function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow | undefined {
-  const gapMs = at.elapsedMs - row.countedElapsedMs;
+  const gapMs = at.clusterMs - row.countedClusterMs;
   if (row.ended === null) {
     const wasStopping = row.start === null && row.failingMs - row.earlierMs < stoppingMs;
     // Only maintenance or a shutdown of its hosts keeps the problem of a service open for this long.
@@ -113,12 +113,12 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
       row.paused !== '' && gapMs > deregisteredMs && isStarting(row) && row.causes.length > 0;
     return wasStopping || isAfterReboot ? { ...row, start } : row;
   }
-  const isInStart = start !== null && at.elapsedMs < start.elapsedMs + start.periodMs;
+  const isInStart = start !== null && at.clusterMs < start.clusterMs + start.periodMs;
   if (row.ended.status === 'passing' || row.ended.status === 'alive') {
     return gapMs <= reopenMs && !isInStart && !isStarting(row) ? { ...row, start: null } : undefined;
   }
   if (row.start === null || !isStarting(row) || !isInStart || gapMs > slowRestartMs) return undefined;
-  return restarted(row, row.start.elapsedMs + gapMs);
+  return restarted(row, row.start.clusterMs + gapMs);
 }
 
 /** Whether it is the key of the problem of a node. */
@@ -138,18 +138,18 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
     id: `${at.offset}-${digest}`,
     offset: at.offset,
     severityOffset: at.offset,
-    sinceMs: at.wallMs,
-    criticalSinceMs: null,
+    sinceWallMs: at.wallMs,
+    criticalSinceWallMs: null,
     restarts: 0,
     upMax: 0,
     failingMs: 0,
     criticalMs: 0,
     earlierMs: 0,
-    countedElapsedMs: at.elapsedMs,
+    countedClusterMs: at.clusterMs,
     paused: '',
     isMarked: false,
     ended: null,
-    expiresElapsedMs: null,
+    expiresClusterMs: null,
   });
 }
 
@@ -161,9 +161,9 @@ export function pause(
   at: Moment,
 ): void {
   if (known?.ended !== null || (known.paused === 'deregistered' && paused === 'deregistered')) return;
-  const row = counted(known, at.elapsedMs);
-  const expiresElapsedMs = paused === 'deregistered' ? change.state.elapsedMs + deregisteredMs : null;
-  put(change, { ...row, paused, expiresElapsedMs });
+  const row = counted(known, at.clusterMs);
+  const expiresClusterMs = paused === 'deregistered' ? change.state.clusterMs + deregisteredMs : null;
+  put(change, { ...row, paused, expiresClusterMs });
 }
 
 export function end(
@@ -175,11 +175,11 @@ export function end(
 ): void {
   if (row?.ended !== null) return;
   put(change, {
-    ...counted(row, at.elapsedMs),
+    ...counted(row, at.clusterMs),
     earlierMs: isFailing(row) && status === 'passing' ? 0 : row.earlierMs,
     paused: '',
-    ended: { atMs: at.wallMs, status, output: output.slice(0, outputLengthMax) },
-    expiresElapsedMs: change.state.elapsedMs + keepEndedMs,
+    ended: { atWallMs: at.wallMs, status, output: output.slice(0, outputLengthMax) },
+    expiresClusterMs: change.state.clusterMs + keepEndedMs,
   });
 }
 

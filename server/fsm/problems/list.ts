@@ -9,9 +9,9 @@ import { allRows, type ProblemRow, rowsOf } from './state.ts';
 /** Most rows have ended, and those do not change with time. */
 const unchanging = new WeakMap<ProblemRow, Problem>();
 
-type Now = { readonly elapsedMs: number };
+type Now = { readonly clusterMs: number };
 
-/** The open problems, and those that ended in the last 10 minutes. `elapsedMs` is the time of the cluster. */
+/** The open problems, and those that ended in the last 10 minutes. `clusterMs` is the time of the cluster. */
 export function listProblems(state: Readonly<State>, now: Now): Problem[] {
   return problemsOf(state, allRows(state), now);
 }
@@ -27,10 +27,10 @@ export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
   return problemsOf(state, allRows(state).filter(isNeeded), now);
 }
 
-function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], { elapsedMs }: Now): Problem[] {
-  const toWallMs = state.events.timeMs - state.elapsedMs;
+function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], { clusterMs }: Now): Problem[] {
+  const toWallMs = state.events.wallMs - state.clusterMs;
   const problems = rows.map((row) => {
-    if (isFailing(row)) return problemOf(counted(row, elapsedMs), toWallMs);
+    if (isFailing(row)) return problemOf(counted(row, clusterMs), toWallMs);
     const known = unchanging.get(row);
     if (known !== undefined) return known;
     const problem = problemOf(row, toWallMs);
@@ -39,7 +39,7 @@ function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], { elaps
   });
   return [
     ...problems,
-    ...openWarnings(state).map((warning) => serverProblem(state, warning, elapsedMs + toWallMs)),
+    ...openWarnings(state).map((warning) => serverProblem(state, warning, clusterMs + toWallMs)),
   ];
 }
 
@@ -64,8 +64,8 @@ function problemOf(row: ProblemRow, toWallMs: number): Problem {
     output: row.output,
     offset: row.offset,
     severityOffset: row.severityOffset,
-    sinceMs: row.sinceMs,
-    criticalSinceMs: row.criticalSinceMs,
+    sinceWallMs: row.sinceWallMs,
+    criticalSinceWallMs: row.criticalSinceWallMs,
     failingMs: row.failingMs,
     criticalMs: row.criticalMs,
     earlierMs: row.earlierMs,
@@ -76,6 +76,6 @@ function problemOf(row: ProblemRow, toWallMs: number): Problem {
     kind: subject.node === '' ? 'service' : kindOnNode,
     severity: row.status === 'warning' ? 'warning' : 'critical',
     isStarting: isStarting(row),
-    startPeriodUntilMs: start && start.elapsedMs + start.periodMs + toWallMs,
+    startPeriodUntilWallMs: start && start.clusterMs + start.periodMs + toWallMs,
   };
 }

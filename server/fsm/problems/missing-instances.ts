@@ -7,8 +7,8 @@ export type MissingInstance = AbsentNode['instances'][number];
 /** In the order in which their hosts stopped. */
 export function missingInstances({ absentNodes }: ProblemsState, name: string): MissingInstance[] {
   const found: MissingInstance[] = [];
-  for (const { missingElapsedMs, instances } of absentNodes.values()) {
-    if (missingElapsedMs !== null) continue;
+  for (const { missingClusterMs, instances } of absentNodes.values()) {
+    if (missingClusterMs !== null) continue;
     for (const instance of instances) if (instance.subject.serviceName === name) found.push(instance);
   }
   return found;

@@ -25,7 +25,7 @@ export function expectBack(
   const maintenance = catalog.checksOf(name).filter(({ id }) => isMaintenanceId(id));
   state.absentNodes.set(name, {
     subject: subjectOf(catalog, name),
-    missingElapsedMs: nodeState === 'failed' ? null : state.elapsedMs + missingAfterMs,
+    missingClusterMs: nodeState === 'failed' ? null : state.clusterMs + missingAfterMs,
     missingAfterMs,
     hadJournal: journalId !== '',
     services: catalog.servicesOf(name).map((service) => service.name),
@@ -57,7 +57,7 @@ export function retireAbsent(change: ProblemChange, node: string, cause: HealthE
 
 export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
   const { node } = absent.subject;
-  change.state.absentNodes.set(node, { ...absent, missingElapsedMs: null });
+  change.state.absentNodes.set(node, { ...absent, missingClusterMs: null });
   change.emit({
     Kind: 'node.missing',
     Node: node,

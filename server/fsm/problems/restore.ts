@@ -18,7 +18,7 @@ export function restoreProblems(
     (state.absentNodes.has(node) && catalog.node(node) === undefined);
   const isTaken = (node: string) =>
     !isKept(node) && (catalog.node(node) !== undefined || saved.absentNodes.has(node));
-  const shifted = (elapsedMs: number | null) => (elapsedMs === null ? null : elapsedMs + shiftMs);
+  const shifted = (clusterMs: number | null) => (clusterMs === null ? null : clusterMs + shiftMs);
   for (const row of newestRows(state)) if (!isKept(row.subject.node)) end(change, row, momentOf(change), '');
   for (const row of newestRows(saved)) {
     const { node, serviceName } = row.subject;
@@ -29,9 +29,9 @@ export function restoreProblems(
       ...row,
       offset: isSameLog ? row.offset : 0,
       severityOffset: isSameLog ? row.severityOffset : 0,
-      countedElapsedMs: row.countedElapsedMs + shiftMs,
-      start: row.start && { ...row.start, elapsedMs: row.start.elapsedMs + shiftMs },
-      expiresElapsedMs: shifted(row.expiresElapsedMs),
+      countedClusterMs: row.countedClusterMs + shiftMs,
+      start: row.start && { ...row.start, clusterMs: row.start.clusterMs + shiftMs },
+      expiresClusterMs: shifted(row.expiresClusterMs),
     });
   }
   for (const map of [state.checkStarts, state.absentNodes]) {
@@ -39,11 +39,11 @@ export function restoreProblems(
   }
   for (const [node, starts] of saved.checkStarts) {
     if (isTaken(node))
-      for (const [id, elapsedMs] of starts) setIn(state.checkStarts, node, id, elapsedMs + shiftMs);
+      for (const [id, clusterMs] of starts) setIn(state.checkStarts, node, id, clusterMs + shiftMs);
   }
   for (const [node, absent] of saved.absentNodes) {
     if (isTaken(node))
-      state.absentNodes.set(node, { ...absent, missingElapsedMs: shifted(absent.missingElapsedMs) });
+      state.absentNodes.set(node, { ...absent, missingClusterMs: shifted(absent.missingClusterMs) });
   }
   const names = [
     ...catalog.takeChanges().services,

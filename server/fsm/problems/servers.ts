@@ -24,10 +24,10 @@ export function severityOf(warning: ServerWarning): Problem['severity'] {
 }
 
 export function serverProblem({ catalog }: Readonly<State>, warning: ServerWarning, wallMs: number): Problem {
-  const { node, output, offset, sinceMs } = warning;
+  const { node, output, offset, sinceWallMs } = warning;
   const { check, name } = namesOf(warning);
   const severity = severityOf(warning);
-  const failingMs = Math.max(0, wallMs - sinceMs);
+  const failingMs = Math.max(0, wallMs - sinceWallMs);
   return {
     ...subjectOf(catalog, node),
     check,
@@ -40,14 +40,14 @@ export function serverProblem({ catalog }: Readonly<State>, warning: ServerWarni
     output,
     offset,
     severityOffset: offset,
-    sinceMs,
-    criticalSinceMs: severity === 'critical' ? sinceMs : null,
+    sinceWallMs,
+    criticalSinceWallMs: severity === 'critical' ? sinceWallMs : null,
     failingMs,
     criticalMs: severity === 'critical' ? failingMs : 0,
     earlierMs: 0,
     paused: '',
     isStarting: false,
-    startPeriodUntilMs: null,
+    startPeriodUntilWallMs: null,
     isMarked: false,
     causes: [],
     ended: null,

@@ -85,19 +85,19 @@ function waitForChecks(change: ProblemChange, known: ProblemRow, instances: Inst
     ({ row }) => !catalog.checksOf(row.node).some(({ serviceId }) => serviceId === row.id),
   );
   if (instances.up.size - unchecked.length >= neededOf(instances)) return false;
-  if (isWaitingForChecks(known)) return state.elapsedMs < known.expiresElapsedMs!;
+  if (isWaitingForChecks(known)) return state.clusterMs < known.expiresClusterMs!;
   if (!unchecked.some(({ row }) => row.createIndex === index)) return false;
   put(change, {
-    ...counted(known, state.elapsedMs),
+    ...counted(known, state.clusterMs),
     paused: 'pending',
-    expiresElapsedMs: state.elapsedMs + checksFollowMs,
+    expiresClusterMs: state.clusterMs + checksFollowMs,
   });
   return true;
 }
 
 /** `updateService` has to be called when such a row expires. */
-export function isWaitingForChecks({ subject, paused, expiresElapsedMs }: ProblemRow): boolean {
-  return subject.node === '' && paused === 'pending' && expiresElapsedMs !== null;
+export function isWaitingForChecks({ subject, paused, expiresClusterMs }: ProblemRow): boolean {
+  return subject.node === '' && paused === 'pending' && expiresClusterMs !== null;
 }
 
 /** If the instances disagree, the highest value counts. */
@@ -130,23 +130,23 @@ function failService(
     ...(first === undefined ? instances.missing[0]!.subject : serviceSubject(change, first.row)),
     nodes: nodesOf(instances, instances.missing),
   };
-  const current = known !== undefined && isFailing(known) ? counted(known, at.elapsedMs) : undefined;
+  const current = known !== undefined && isFailing(known) ? counted(known, at.clusterMs) : undefined;
   // Until the checks of a node that has returned have results, there is no cause whose start period could apply.
   const hasReturned = causes.length === 0 && known?.ended === null && known.causes.some(isNodeKey);
   const hasStarted = current !== undefined && !isStarting(current) && !hasReturned;
   const isLasting = hasStarted && current.failingMs - current.earlierMs >= stoppingMs;
   const { untilMs, periodMs } = isLasting ? { untilMs: 0, periodMs: 0 } : startPeriod(change, instances);
-  const start = untilMs > at.elapsedMs ? { elapsedMs: at.elapsedMs, periodMs: untilMs - at.elapsedMs } : null;
+  const start = untilMs > at.clusterMs ? { clusterMs: at.clusterMs, periodMs: untilMs - at.clusterMs } : null;
   const row = fail(change, { subject, status: 'critical', output, start, causes }, at);
   // Only progress renews the period. Instances that replace each other and never pass must not extend it for ever.
   const upMax = Math.max(row.upMax, instances.up.size);
   const isRenewed = hasReturned || (isStarting(row) && upMax > row.upMax);
-  const elapsedMs = isRenewed ? at.elapsedMs : row.start?.elapsedMs;
-  if (elapsedMs === undefined || hasStarted) return;
+  const clusterMs = isRenewed ? at.clusterMs : row.start?.clusterMs;
+  if (clusterMs === undefined || hasStarted) return;
   put(change, {
     ...row,
     upMax,
-    start: { elapsedMs, periodMs: Math.max(0, Math.min(periodMs, untilMs - elapsedMs)) },
+    start: { clusterMs, periodMs: Math.max(0, Math.min(periodMs, untilMs - clusterMs)) },
   });
 }
 
@@ -162,7 +162,7 @@ function startPeriod(change: ProblemChange, instances: Instances) {
       const start =
         problem !== undefined && isFailing(problem) ? problem.start : startOf(change, check.node, check.id);
       periodMs = Math.max(periodMs, start?.periodMs ?? 0);
-      endMs = Math.min(endMs, start === null ? -Infinity : start.elapsedMs + start.periodMs);
+      endMs = Math.min(endMs, start === null ? -Infinity : start.clusterMs + start.periodMs);
     }
     return endMs;
   });
@@ -172,7 +172,7 @@ function startPeriod(change: ProblemChange, instances: Instances) {
   const awaited = needed - up.size - lacking;
   const untilMs =
     endsMs.length === 0
-      ? change.state.elapsedMs + periodMs
+      ? change.state.clusterMs + periodMs
       : (endsMs.sort((a, b) => b - a)[Math.min(awaited, endsMs.length) - 1] ?? -Infinity);
   return { untilMs, periodMs };
 }

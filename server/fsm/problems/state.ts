@@ -27,31 +27,31 @@ export const problemRow = z.object({
   output: z.string(),
   offset: count,
   severityOffset: count,
-  sinceMs: z.number(),
-  criticalSinceMs: z.number().nullable(),
+  sinceWallMs: z.number(),
+  criticalSinceWallMs: z.number().nullable(),
   failingMs: z.number(),
   criticalMs: z.number(),
   earlierMs: z.number(),
   /** The two durations are counted up to here. If the problem is paused or has ended, it last failed then. */
-  countedElapsedMs: z.number(),
+  countedClusterMs: z.number(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
-  start: z.object({ elapsedMs: z.number(), periodMs: z.number() }).nullable(),
+  start: z.object({ clusterMs: z.number(), periodMs: z.number() }).nullable(),
   /** How often a restart has renewed or continued the start period. */
   restarts: count,
   /** Of a service: the most instances that were in discovery during the start period. */
   upMax: count,
   isMarked: z.boolean(),
   causes: names,
-  ended: z.object({ atMs: z.number(), status: z.string(), output: z.string() }).nullable(),
+  ended: z.object({ atWallMs: z.number(), status: z.string(), output: z.string() }).nullable(),
   /** When a paused problem ends, or an ended one can be deleted. */
-  expiresElapsedMs: z.number().nullable(),
+  expiresClusterMs: z.number().nullable(),
 });
 export type ProblemRow = Readonly<z.infer<typeof problemRow>>;
 
 export const absentNode = z.object({
   subject,
   /** Null if the node is a problem already. */
-  missingElapsedMs: z.number().nullable(),
+  missingClusterMs: z.number().nullable(),
   missingAfterMs: z.number(),
   /** Its agent has written a journal, which those of Consul and Serf do not. */
   hadJournal: z.boolean().optional(),

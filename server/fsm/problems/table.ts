@@ -36,12 +36,12 @@ export const problemsTable = defineTable({
       isRestored: false,
     },
     checkStart: {
-      schema: z.object({ node: z.string(), check: z.string(), elapsedMs: z.number() }),
+      schema: z.object({ node: z.string(), check: z.string(), clusterMs: z.number() }),
       save: ({ checkStarts }) =>
         [...checkStarts].flatMap(([node, starts]) =>
-          [...starts].map(([check, elapsedMs]) => ({ node, check, elapsedMs })),
+          [...starts].map(([check, clusterMs]) => ({ node, check, clusterMs })),
         ),
-      load: ({ checkStarts }, { node, check, elapsedMs }) => setIn(checkStarts, node, check, elapsedMs),
+      load: ({ checkStarts }, { node, check, clusterMs }) => setIn(checkStarts, node, check, clusterMs),
     },
     absentNode: {
       schema: absentNode,
@@ -97,6 +97,6 @@ export function applyRetire(
     change.markChanged('catalog');
     return { isRetired: true, isRevoked };
   }
-  if (row?.state === 'alive' && isLeaving) state.retiringNodes.set(node, state.elapsedMs + retiringMs);
+  if (row?.state === 'alive' && isLeaving) state.retiringNodes.set(node, state.clusterMs + retiringMs);
   return { isRetired: retireAbsent(change, node, 'operator'), isRevoked };
 }

@@ -36,45 +36,50 @@ function matchesOne(pattern: string, names: readonly string[]): boolean {
 }
 
 /** The end of the silence that applies now, in Unix milliseconds; null if none does. */
-export function activeUntil(silence: Silence, nowMs: number): number | null {
-  const { startMs, durationMs, recurring } = silence;
-  if (nowMs < startMs) return null;
-  if (recurring === null) return nowMs < startMs + durationMs ? startMs + durationMs : null;
+export function activeUntil(silence: Silence, nowWallMs: number): number | null {
+  const { startWallMs, durationMs, recurring } = silence;
+  if (nowWallMs < startWallMs) return null;
+  if (recurring === null) return nowWallMs < startWallMs + durationMs ? startWallMs + durationMs : null;
   // The only start that matters is the first one that has not ended.
-  const begunMs = nextOf(silence)(Math.max(startMs - 1_000, nowMs - durationMs));
-  if (begunMs === null || begunMs > nowMs || begunMs >= (recurring.endMs ?? Infinity)) return null;
-  return begunMs + durationMs;
+  const begunWallMs = nextOf(silence)(Math.max(startWallMs - 1_000, nowWallMs - durationMs));
+  if (begunWallMs === null || begunWallMs > nowWallMs || begunWallMs >= (recurring.endWallMs ?? Infinity))
+    return null;
+  return begunWallMs + durationMs;
 }
 
-export function statusOf(silence: Silence, nowMs: number): SilenceStatus {
-  return { ...silence, activeUntilMs: activeUntil(silence, nowMs), nextMs: nextStart(silence, nowMs) };
+export function statusOf(silence: Silence, nowWallMs: number): SilenceStatus {
+  return {
+    ...silence,
+    activeUntilWallMs: activeUntil(silence, nowWallMs),
+    nextWallMs: nextStart(silence, nowWallMs),
+  };
 }
 
-function nextStart(silence: Silence, nowMs: number): number | null {
-  const { startMs, recurring } = silence;
-  if (recurring === null) return startMs > nowMs ? startMs : null;
-  const next = nextOf(silence)(Math.max(startMs - 1_000, nowMs));
-  return next !== null && next < (recurring.endMs ?? Infinity) ? next : null;
+function nextStart(silence: Silence, nowWallMs: number): number | null {
+  const { startWallMs, recurring } = silence;
+  if (recurring === null) return startWallMs > nowWallMs ? startWallMs : null;
+  const next = nextOf(silence)(Math.max(startWallMs - 1_000, nowWallMs));
+  return next !== null && next < (recurring.endWallMs ?? Infinity) ? next : null;
 }
 
 /** The recurring silences that apply now. Times of cron expressions are computed only when one begins or ends. */
 export class RecurringSilences {
   #known: ReadonlyMap<string, Silence> | null = null;
-  #fromMs = 0;
-  #untilMs = 0;
+  #fromWallMs = 0;
+  #untilWallMs = 0;
   #ids: readonly string[] = [];
 
   /** Ids. A changed list of silences must be another map. */
-  at(silences: ReadonlyMap<string, Silence>, nowMs: number): readonly string[] {
-    if (silences !== this.#known || nowMs < this.#fromMs || nowMs >= this.#untilMs) {
+  at(silences: ReadonlyMap<string, Silence>, nowWallMs: number): readonly string[] {
+    if (silences !== this.#known || nowWallMs < this.#fromWallMs || nowWallMs >= this.#untilWallMs) {
       const recurring = [...silences.values()].filter((silence) => silence.recurring !== null);
-      const all = recurring.map((silence) => statusOf(silence, nowMs));
+      const all = recurring.map((silence) => statusOf(silence, nowWallMs));
       this.#known = silences;
-      this.#fromMs = nowMs;
-      this.#untilMs = Math.min(
-        ...all.map(({ activeUntilMs, nextMs }) => activeUntilMs ?? nextMs ?? Infinity),
+      this.#fromWallMs = nowWallMs;
+      this.#untilWallMs = Math.min(
+        ...all.map(({ activeUntilWallMs, nextWallMs }) => activeUntilWallMs ?? nextWallMs ?? Infinity),
       );
-      this.#ids = all.filter(({ activeUntilMs }) => activeUntilMs !== null).map(({ id }) => id);
+      this.#ids = all.filter(({ activeUntilWallMs }) => activeUntilWallMs !== null).map(({ id }) => id);
     }
     return this.#ids;
   }

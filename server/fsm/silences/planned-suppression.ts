@@ -10,16 +10,20 @@ export interface PlannedSuppression {
   readonly kind: 'silence' | 'maintenance';
   readonly reason: string;
   /** Unix milliseconds; missing for maintenance. */
-  readonly untilMs?: number;
+  readonly untilWallMs?: number;
 }
 
 /** A node or a check. `name` is that of the check. The optional fields are for one that the catalog no longer has. */
 export type Named = Pick<Subject, 'node' | 'service' | 'check' | 'labels'> &
   Partial<Pick<Subject, 'serviceName' | 'tags'>> & { readonly name: string; readonly datacenter?: string };
 
-/** Not for the state machine, because it uses time zone data. `nowMs` is in Unix milliseconds. */
-export function plannedOf(state: Readonly<State>, alert: Named, nowMs: number): PlannedSuppression | null {
-  return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowMs));
+/** Not for the state machine, because it uses time zone data. `nowWallMs` is in Unix milliseconds. */
+export function plannedOf(
+  state: Readonly<State>,
+  alert: Named,
+  nowWallMs: number,
+): PlannedSuppression | null {
+  return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowWallMs));
 }
 
 /** Consul's maintenance mode of the node or of the service. It lasts while the node is shut down. */
@@ -40,14 +44,14 @@ function silenceOf(
   endOf: (silence: Silence) => number | null,
 ): PlannedSuppression | null {
   let found: PlannedSuppression | null = null;
-  let untilMs = 0;
+  let untilWallMs = 0;
   const subject = state.silences.size === 0 ? null : subjectOf(state, alert);
   for (const silence of subject === null ? [] : state.silences.values()) {
     // Times of recurring silences take longer to compute than patterns.
-    const endMs = matchesSubject(silence.match, subject!) ? (endOf(silence) ?? 0) : 0;
-    if (endMs <= untilMs) continue;
-    untilMs = endMs;
-    found = { kind: 'silence', reason: `${silence.reason} (${silence.by})`, untilMs };
+    const endWallMs = matchesSubject(silence.match, subject!) ? (endOf(silence) ?? 0) : 0;
+    if (endWallMs <= untilWallMs) continue;
+    untilWallMs = endWallMs;
+    found = { kind: 'silence', reason: `${silence.reason} (${silence.by})`, untilWallMs };
   }
   return found;
 }
@@ -59,7 +63,7 @@ function silenceOf(
 export function markOf(
   state: Readonly<State>,
   event: HealthEvent,
-  nowMs: number,
+  nowWallMs: number,
   recurring: readonly string[],
 ): string | null {
   if (!isFailure(event)) return null;
@@ -69,7 +73,7 @@ export function markOf(
   const found =
     maintenanceOf(state, alert) ??
     silenceOf(state, alert, (silence) => {
-      if (silence.recurring === null) return activeUntil(silence, nowMs);
+      if (silence.recurring === null) return activeUntil(silence, nowWallMs);
       return recurring.includes(silence.id) ? Number.POSITIVE_INFINITY : null;
     });
   return found === null ? null : `${found.kind}: ${found.reason}`;

@@ -35,13 +35,13 @@ export const silencesTable = defineTable({
 function applySilencePut(change: Change<SilencesState>, { silence }: { silence: SilenceDraft }): ApplyResult {
   const silences = new Map(change.state.silences);
   if (!silences.has(silence.id) && silences.size >= sharedLimits.silences.max) {
-    const ended = [...silences.values()].find((each) => lastEnd(each) <= change.timeMs);
+    const ended = [...silences.values()].find((each) => lastEnd(each) <= change.wallMs);
     if (ended === undefined) {
       return tooMany(sharedLimits.silences);
     }
     silences.delete(ended.id);
   }
-  silences.set(silence.id, { ...silence, startMs: silence.startMs ?? Math.floor(change.timeMs) });
+  silences.set(silence.id, { ...silence, startWallMs: silence.startWallMs ?? Math.floor(change.wallMs) });
   change.state.silences = silences;
   return {};
 }
@@ -54,6 +54,6 @@ function applySilenceRemove(change: Change<SilencesState>, { id }: { id: string 
 }
 
 /** Without the cron expression: servers with different time zone data would otherwise remove different silences. */
-export function lastEnd({ startMs, durationMs, recurring }: Silence): number {
-  return (recurring === null ? startMs : (recurring.endMs ?? Number.POSITIVE_INFINITY)) + durationMs;
+export function lastEnd({ startWallMs, durationMs, recurring }: Silence): number {
+  return (recurring === null ? startWallMs : (recurring.endWallMs ?? Number.POSITIVE_INFINITY)) + durationMs;
 }

@@ -12,7 +12,7 @@ const acknowledgement = z.object({
   check: z.string(),
   by: z.string(),
   /** Unix milliseconds. */
-  atMs: z.number(),
+  atWallMs: z.number(),
   /** Last offset of the event log at that time. A later failure is a new one, and is notified. */
   offset: count,
 });
@@ -76,7 +76,7 @@ function applyAcknowledge(
   // The problem keeps its id when a scheduler registers the check again with another one.
   const problem = change.state.problems.get(node)?.get(check);
   for (const id of problem === undefined ? [incident] : [incident, problem.id]) {
-    const added = { incident: id, node, check, by, atMs: change.timeMs, offset: events.last };
+    const added = { incident: id, node, check, by, atWallMs: change.wallMs, offset: events.last };
     // The newest is the last one.
     acknowledgements.delete(ackKey(added));
     acknowledgements.set(ackKey(added), added);

@@ -10,7 +10,7 @@ export interface ClusterState {
   /** Newest term with a `leader.elected` event. */
   electedTerm: number;
   /** The last long times without a leader, oldest first, in Unix milliseconds. Absences of nodes in them may be reported late. */
-  leaderless: ReadonlyArray<readonly [fromMs: number, untilMs: number]>;
+  leaderless: ReadonlyArray<readonly [fromWallMs: number, untilWallMs: number]>;
   /** Servers that an operator removed; autopilot does not add them again. Oldest first. */
   readonly bannedServers: Set<ServerId>;
 }
@@ -52,7 +52,7 @@ export interface LeaderElected {
   readonly nodeId: string;
   readonly term: number;
   /** Start of the period without a leader, at the earliest. Unix milliseconds of the new leader's clock. */
-  readonly leaderlessSinceMs?: number;
+  readonly leaderlessSinceWallMs?: number;
 }
 
 /** An ordinary election is shorter. */
@@ -64,7 +64,7 @@ function applyLeaderElected(change: Change<ClusterState>, body: LeaderElected): 
   if (body.term <= change.state.electedTerm) return unchanged;
   change.state.electedTerm = body.term;
   const life = change.catalog.node(body.node)?.life ?? 0;
-  const { leaderlessSinceMs: since } = body;
+  const { leaderlessSinceWallMs: since } = body;
   change.emit({
     Kind: 'leader.elected',
     Node: body.node,
@@ -77,9 +77,9 @@ function applyLeaderElected(change: Change<ClusterState>, body: LeaderElected): 
     },
   });
   const { state } = change;
-  const { timeMs } = state.events;
-  if (since !== undefined && timeMs - since >= leaderlessMsMin)
-    state.leaderless = [...state.leaderless, [since, timeMs] as const].slice(-leaderlessMax);
+  const { wallMs } = state.events;
+  if (since !== undefined && wallMs - since >= leaderlessMsMin)
+    state.leaderless = [...state.leaderless, [since, wallMs] as const].slice(-leaderlessMax);
   return {};
 }
 

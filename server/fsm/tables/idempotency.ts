@@ -13,7 +13,7 @@ import { count, defineTable } from '../table.ts';
 export interface StoredResult {
   readonly idempotencyKey: IdempotencyKey;
   /** Time of the cluster at the command, in milliseconds. */
-  readonly elapsedMs: number;
+  readonly clusterMs: number;
   readonly result: CommandResult;
 }
 
@@ -40,16 +40,16 @@ export class IdempotencyKeys {
   }
 
   /** Result of the first write with this key, unless it has expired. */
-  find(idempotencyKey: IdempotencyKey, elapsedMs: number): CommandResult | undefined {
+  find(idempotencyKey: IdempotencyKey, clusterMs: number): CommandResult | undefined {
     const kept = this.#results.get(keyOf(idempotencyKey));
-    return kept === undefined || this.#isOver(kept, elapsedMs) ? undefined : kept.result;
+    return kept === undefined || this.#isOver(kept, clusterMs) ? undefined : kept.result;
   }
 
   add(result: StoredResult): void {
     const key = keyOf(result.idempotencyKey);
     this.#results.delete(key);
     this.#results.set(key, result);
-    this.#forget(result.elapsedMs);
+    this.#forget(result.clusterMs);
   }
 
   /** Oldest first, for a snapshot. */
@@ -57,15 +57,15 @@ export class IdempotencyKeys {
     return [...this.#results.values()];
   }
 
-  #forget(elapsedMs: number): void {
+  #forget(clusterMs: number): void {
     for (const [key, kept] of this.#results) {
-      if (this.#results.size <= this.#limits.resultsMax && !this.#isOver(kept, elapsedMs)) return;
+      if (this.#results.size <= this.#limits.resultsMax && !this.#isOver(kept, clusterMs)) return;
       this.#results.delete(key);
     }
   }
 
-  #isOver(kept: StoredResult, elapsedMs: number): boolean {
-    return elapsedMs - kept.elapsedMs > this.#limits.retentionMs;
+  #isOver(kept: StoredResult, clusterMs: number): boolean {
+    return clusterMs - kept.clusterMs > this.#limits.retentionMs;
   }
 }
 
@@ -76,7 +76,7 @@ function keyOf(idempotencyKey: IdempotencyKey): string {
 
 const storedResult: z.ZodType<StoredResult> = z.object({
   idempotencyKey: z.object({ client: z.string(), key: z.string() }),
-  elapsedMs: z.number(),
+  clusterMs: z.number(),
   result: z.looseObject({
     kind: z.string(),
     index: count,
@@ -99,8 +99,8 @@ export const idempotencyTable = defineTable({
   restore({ state }, saved, { shiftMs }) {
     const shifted = saved.idempotencyKeys
       .all()
-      .map((row) => ({ ...row, elapsedMs: row.elapsedMs + shiftMs }));
-    const rows = [...shifted, ...state.idempotencyKeys.all()].sort((a, b) => a.elapsedMs - b.elapsedMs);
+      .map((row) => ({ ...row, clusterMs: row.clusterMs + shiftMs }));
+    const rows = [...shifted, ...state.idempotencyKeys.all()].sort((a, b) => a.clusterMs - b.clusterMs);
     state.idempotencyKeys = new IdempotencyKeys();
     for (const row of rows) state.idempotencyKeys.add(row);
   },

@@ -11,9 +11,9 @@ const nodeExit = z.object({
   /** Offset of the `node.failed` or `node.left` event. */
   offset: count,
   /** Time of the cluster in milliseconds. */
-  elapsedMs: z.number(),
+  clusterMs: z.number(),
   /** Unix milliseconds of this exit and earlier ones, newest first, so that an absence that is reported late is not recorded twice. */
-  endedMs: z.array(z.number()).readonly(),
+  endedWallMs: z.array(z.number()).readonly(),
   /** From exit to return, in Unix milliseconds, newest first. An observer may have noticed the exit at any time in between. */
   absences: z
     .array(z.tuple([z.number(), z.number()]).readonly())
@@ -44,18 +44,18 @@ export const nodeExitsTable = defineTable({
     for (const [node, exit] of saved.nodeExits) {
       if (isKept(node)) continue;
       const offset = isSameLog ? exit.offset : 0;
-      state.nodeExits.set(node, { ...exit, offset, elapsedMs: exit.elapsedMs + shiftMs });
+      state.nodeExits.set(node, { ...exit, offset, clusterMs: exit.clusterMs + shiftMs });
     }
   },
   commands: {
     'node.evidence': { level: 1, version: 1, apply: applyNodeEvidence },
   },
-  onEvent({ state: { nodeExits }, timeMs }, { Kind, Node, Cause }) {
+  onEvent({ state: { nodeExits }, wallMs }, { Kind, Node, Cause }) {
     if (Kind === 'node.reaped') return nodeExits.delete(Node);
     const isReturn = (Kind === 'node.recovered' || Kind === 'node.joined') && Cause !== 'late';
     const exit = isReturn ? nodeExits.get(Node) : undefined;
     if (exit === undefined) return false;
-    nodeExits.set(Node, withReturn(exit, timeMs));
+    nodeExits.set(Node, withReturn(exit, wallMs));
     return true;
   },
 });
@@ -70,8 +70,8 @@ const transitMs = 1_000;
 const endsMax = 16;
 const absencesMax = 8;
 
-function withReturn(exit: NodeExit, returnedMs: number): NodeExit {
-  const absence = [exit.endedMs[0]!, returnedMs] as const;
+function withReturn(exit: NodeExit, returnedWallMs: number): NodeExit {
+  const absence = [exit.endedWallMs[0]!, returnedWallMs] as const;
   return { ...exit, absences: [absence, ...(exit.absences ?? [])].slice(0, absencesMax) };
 }
 
@@ -79,33 +79,36 @@ function withReturn(exit: NodeExit, returnedMs: number): NodeExit {
 export function isExitRecorded(
   { nodeExits }: NodeExitsState,
   node: string,
-  { goneMs, returnedMs }: { readonly goneMs: number; readonly returnedMs: number },
+  { goneWallMs, returnedWallMs }: { readonly goneWallMs: number; readonly returnedWallMs: number },
 ): boolean {
-  const { endedMs = [], absences = [] } = nodeExits.get(node) ?? {};
-  if (absences.some(([fromMs, untilMs]) => fromMs <= goneMs && goneMs <= untilMs + transitMs)) return true;
-  return endedMs.some((timeMs) => timeMs >= goneMs - spreadMs && timeMs <= returnedMs + verifiedMs);
+  const { endedWallMs = [], absences = [] } = nodeExits.get(node) ?? {};
+  if (absences.some(([fromMs, untilMs]) => fromMs <= goneWallMs && goneWallMs <= untilMs + transitMs))
+    return true;
+  return endedWallMs.some(
+    (wallMs) => wallMs >= goneWallMs - spreadMs && wallMs <= returnedWallMs + verifiedMs,
+  );
 }
 
-/** Stores how the node failed or left. `timeMs` is in Unix milliseconds. */
+/** Stores how the node failed or left. `wallMs` is in Unix milliseconds. */
 export function recordExit(
   change: Change<NodeExitsState>,
   { life, name }: NodeRow,
   offset: number,
-  timeMs: number,
+  wallMs: number,
 ): void {
   const { state } = change;
   const earlier = state.nodeExits.get(name);
-  const endedMs = [timeMs, ...(earlier?.endedMs ?? [])].slice(0, endsMax);
-  state.nodeExits.set(name, { ...earlier, life, offset, elapsedMs: state.elapsedMs, endedMs });
+  const endedWallMs = [wallMs, ...(earlier?.endedWallMs ?? [])].slice(0, endsMax);
+  state.nodeExits.set(name, { ...earlier, life, offset, clusterMs: state.clusterMs, endedWallMs });
   change.markChanged(nodeExitsTable.name);
 }
 
 /** For an absence that is written late. An observer that noticed its start much later has still seen the same end. */
-export function recordReturn({ state }: Change<NodeExitsState>, node: string, returnedMs: number): void {
-  const exit = withReturn(state.nodeExits.get(node)!, returnedMs);
+export function recordReturn({ state }: Change<NodeExitsState>, node: string, returnedWallMs: number): void {
+  const exit = withReturn(state.nodeExits.get(node)!, returnedWallMs);
   // Not the return itself, or a new absence some seconds after it would count as recorded.
-  const timeMs = Math.max(exit.endedMs[0]!, returnedMs - spreadMs / 2);
-  state.nodeExits.set(node, { ...exit, endedMs: [timeMs, ...exit.endedMs].slice(0, endsMax) });
+  const wallMs = Math.max(exit.endedWallMs[0]!, returnedWallMs - spreadMs / 2);
+  state.nodeExits.set(node, { ...exit, endedWallMs: [wallMs, ...exit.endedWallMs].slice(0, endsMax) });
 }
 
 /** Evidence that arrived after `node.failed`. */

@@ -21,8 +21,8 @@ export const alertFields = {
   name: text,
   status: text,
   output: text,
-  sinceMs: number,
-  resolvedMs: number.nullable(),
+  sinceWallMs: number,
+  resolvedWallMs: number.nullable(),
   labels: texts,
   offset: number,
 };
@@ -40,9 +40,9 @@ const member = z.object({
   /** What is true now; null after the recovery. */
   current: severity.nullable(),
   /** Cluster time at which `current` changed, in milliseconds. */
-  changedMs: number,
+  changedClusterMs: number,
   /** Cluster time and newest event when the failure was notified. */
-  notifiedMs: number,
+  notifiedClusterMs: number,
   notifiedOffset: count,
   /** The receiver was told of an acknowledgement. */
   isAcknowledged: z.boolean(),
@@ -67,7 +67,7 @@ export const incident = z.object({
   /** Number of the newest notification. */
   number: count,
   /** Time of the cluster when that was made, in milliseconds. */
-  notifiedMs: number,
+  notifiedClusterMs: number,
   members: z.array(member).max(1_000_000).readonly(),
 });
 export type Incident = Readonly<z.infer<typeof incident>>;
@@ -154,10 +154,10 @@ function mergeRecords(
     const members = saved.members.map((member) => ({
       ...member,
       notifiedOffset: 0,
-      notifiedMs: 0,
-      changedMs: 0,
+      notifiedClusterMs: 0,
+      changedClusterMs: 0,
     }));
-    merged.set(incidentKey(saved), { ...saved, notifiedMs: 0, members });
+    merged.set(incidentKey(saved), { ...saved, notifiedClusterMs: 0, members });
   }
   for (const key of undelivered) merged.delete(key);
   return new Map([...merged, ...present]);

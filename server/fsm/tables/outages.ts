@@ -10,9 +10,9 @@ export type OutageScope = string;
 const outage = z.object({
   scope: z.string(),
   /** Unix milliseconds. */
-  startMs: z.number(),
-  /** Failures from this time on belong to it: `startMs` minus `withinMs`. */
-  sinceMs: z.number(),
+  startWallMs: z.number(),
+  /** Failures from this time on belong to it: `startWallMs` minus `withinMs`. */
+  sinceWallMs: z.number(),
   /** Offset of its event. */
   offset: count,
   /** At its start. */
@@ -56,14 +56,14 @@ function applyOutageBegin(
   const { outages } = change.state;
   const { scope, failing, total, members, withinMs } = body;
   if (outages.has(scope) || outages.size >= outagesMax) return unchanged;
-  const startMs = change.timeMs;
+  const startWallMs = change.wallMs;
   const offset = change.emit({
     Kind: 'outage.started',
     To: 'outage',
     Output: `${scope}: ${failing} of ${total} nodes went down or got a critical check within ${Math.round(withinMs / 1_000)} s`,
     Evidence: { Scope: scope, Failing: failing, Total: total, Members: members },
   });
-  outages.set(scope, { scope, startMs, sinceMs: startMs - withinMs, offset, failing, total });
+  outages.set(scope, { scope, startWallMs, sinceWallMs: startWallMs - withinMs, offset, failing, total });
   return {};
 }
 

@@ -22,7 +22,7 @@ export interface PendingRestore {
   /** Number of pieces received. */
   pieces: number;
   /** Time of the cluster at the newest piece, in milliseconds. */
-  elapsedMs: number;
+  clusterMs: number;
   /** All records but the keys. */
   readonly records: StateRecord[];
   /** Built piece by piece: there can be too many for the last command. */
@@ -47,11 +47,11 @@ export const restoreTable = defineTable({
       },
     },
     restoring: {
-      schema: z.object({ id: z.string(), pieces: count, elapsedMs: count }),
+      schema: z.object({ id: z.string(), pieces: count, clusterMs: count }),
       save({ pendingRestore }) {
         if (pendingRestore === null) return [];
-        const { id, pieces, elapsedMs } = pendingRestore;
-        return [{ id, pieces, elapsedMs }];
+        const { id, pieces, clusterMs } = pendingRestore;
+        return [{ id, pieces, clusterMs }];
       },
       load(state, row) {
         state.pendingRestore = { ...row, records: [], keys: new KeyStore() };
@@ -89,7 +89,7 @@ export const restoreIdleMs = 10 * 60 * 1000;
 /** A repeated `begin` with the same id changes nothing. */
 function applyRestoreBegin({ state }: Change<RestoreState>, { id }: { id: string }): ApplyResult {
   if (state.pendingRestore?.id === id || state.lastRestoreId === id) return unchanged;
-  state.pendingRestore = { id, pieces: 0, elapsedMs: state.elapsedMs, records: [], keys: new KeyStore() };
+  state.pendingRestore = { id, pieces: 0, clusterMs: state.clusterMs, records: [], keys: new KeyStore() };
   return {};
 }
 
@@ -110,7 +110,7 @@ function applyRestorePiece(
     else pendingRestore.records.push(record);
   }
   pendingRestore.pieces = body.number;
-  pendingRestore.elapsedMs = state.elapsedMs;
+  pendingRestore.clusterMs = state.clusterMs;
   return {};
 }
 
@@ -134,8 +134,8 @@ function applyRestoreFinish(change: Change<RestoreState>, body: { id: string; pi
 
 /** Called with each command, so that all servers delete an idle restore at the same entry. */
 export function forgetIdleRestore(state: StateHead & RestoreState): void {
-  const { pendingRestore, elapsedMs } = state;
-  if (pendingRestore !== null && elapsedMs - pendingRestore.elapsedMs > restoreIdleMs)
+  const { pendingRestore, clusterMs } = state;
+  if (pendingRestore !== null && clusterMs - pendingRestore.clusterMs > restoreIdleMs)
     state.pendingRestore = null;
 }
 

@@ -14,8 +14,8 @@ export const serverWarning = z.object({
   /** Of the event `server.warning`. */
   offset: count,
   /** Unix milliseconds. */
-  sinceMs: z.number(),
-  endedMs: z.number().nullable(),
+  sinceWallMs: z.number(),
+  endedWallMs: z.number().nullable(),
   /** `sent` is 0 at first, 1 after the warning was delivered, and 2 after its end was delivered. */
   receivers: z.array(z.object({ name: z.string(), sent: count })).readonly(),
 });
@@ -50,7 +50,7 @@ export const serverWarningsTable = defineTable({
 });
 
 export function openWarnings({ serverWarnings }: ServerWarningsState): ServerWarning[] {
-  return [...serverWarnings.values()].filter(({ endedMs }) => endedMs === null);
+  return [...serverWarnings.values()].filter(({ endedWallMs }) => endedWallMs === null);
 }
 
 export function findOpenWarning(
@@ -74,17 +74,17 @@ function applyBegin(
     node,
     output,
     offset,
-    sinceMs: change.timeMs,
-    endedMs: null,
+    sinceWallMs: change.wallMs,
+    endedWallMs: null,
     receivers,
   });
 }
 
 function applyEnd(change: Change<ServerWarningsState>, { offset }: { offset: number }): ApplyResult {
   const row = change.state.serverWarnings.get(offset);
-  if (row?.endedMs !== null) return unchanged;
+  if (row?.endedWallMs !== null) return unchanged;
   change.emit({ Kind: 'server.warning_ended', Node: row.node, Ref: offset });
-  return put(change, { ...row, endedMs: change.timeMs });
+  return put(change, { ...row, endedWallMs: change.wallMs });
 }
 
 function applySent(
@@ -98,10 +98,10 @@ function applySent(
 }
 
 function put({ state: { serverWarnings } }: Change<ServerWarningsState>, row: ServerWarning): ApplyResult {
-  const isDone = row.endedMs !== null && row.receivers.every(({ sent }) => sent === 2);
+  const isDone = row.endedWallMs !== null && row.receivers.every(({ sent }) => sent === 2);
   if (isDone) serverWarnings.delete(row.offset);
   else serverWarnings.set(row.offset, row);
-  const ended = [...serverWarnings.values()].filter(({ endedMs }) => endedMs !== null);
+  const ended = [...serverWarnings.values()].filter(({ endedWallMs }) => endedWallMs !== null);
   for (const { offset } of ended.slice(0, -endedMax)) serverWarnings.delete(offset);
   return {};
 }

@@ -25,12 +25,16 @@ export interface PostableAlert {
 export type KnownAlert = Pick<PostableAlert, 'labels' | 'startsAt'>;
 
 /** One for each node and check, and one for those that the notification does not list. */
-export function alertsOf(notification: Notification, more: Labels, nowMs: number): readonly PostableAlert[] {
+export function alertsOf(
+  notification: Notification,
+  more: Labels,
+  nowWallMs: number,
+): readonly PostableAlert[] {
   const { alerts, total, incident, text, kind, severity } = notification;
   const isQuorum = kind === 'quorum_lost' || kind === 'quorum_back';
   const listed = isQuorum ? [] : alerts;
   const posted = listed.map((alert) =>
-    postable(notification, nowMs, {
+    postable(notification, nowWallMs, {
       labels: {
         ...withValidNames(alert.labels),
         alertname: alertNameOf(alert),
@@ -41,17 +45,17 @@ export function alertsOf(notification: Notification, more: Labels, nowMs: number
         ...more,
       },
       description: total === 1 ? text : alert.output,
-      sinceMs: alert.sinceMs,
-      resolvedMs: alert.resolvedMs,
+      sinceWallMs: alert.sinceWallMs,
+      resolvedWallMs: alert.resolvedWallMs,
     }),
   );
   if (listed.length > 0 && listed.length === total) return posted;
   const name: Labels = isQuorum ? { alertname: 'QuorumLost' } : { alertname: 'RollcallIncident', incident };
-  const rest = postable(notification, nowMs, {
+  const rest = postable(notification, nowWallMs, {
     labels: { ...name, severity, ...more },
     description: text,
-    sinceMs: Math.min(nowMs, ...alerts.map(({ sinceMs }) => sinceMs)),
-    resolvedMs: phaseOf(kind) === 'resolved' ? nowMs : null,
+    sinceWallMs: Math.min(nowWallMs, ...alerts.map(({ sinceWallMs }) => sinceWallMs)),
+    resolvedWallMs: phaseOf(kind) === 'resolved' ? nowWallMs : null,
   });
   return [...posted, rest];
 }
@@ -64,25 +68,26 @@ function alertNameOf({ node, check, name }: Alert): string {
 interface Draft {
   readonly labels: Labels;
   readonly description: string;
-  readonly sinceMs: number;
-  readonly resolvedMs: number | null;
+  readonly sinceWallMs: number;
+  readonly resolvedWallMs: number | null;
 }
 
 function postable(
   { title, url, ackUrl, kind }: Notification,
-  nowMs: number,
-  { labels, description, sinceMs, resolvedMs }: Draft,
+  nowWallMs: number,
+  { labels, description, sinceWallMs, resolvedWallMs }: Draft,
 ): PostableAlert {
   const annotations = { summary: title, description, acknowledge: ackUrl };
   // The clocks of agents may differ, and Alertmanager rejects an end before the start.
-  const startMs = Math.min(sinceMs, nowMs);
-  const expiresMs = nowMs + (kind === 'quorum_lost' ? quorumExpiryMs : expiryMs);
-  const endMs = resolvedMs === null ? expiresMs : Math.min(Math.max(resolvedMs, startMs), nowMs);
+  const startWallMs = Math.min(sinceWallMs, nowWallMs);
+  const expiresWallMs = nowWallMs + (kind === 'quorum_lost' ? quorumExpiryMs : expiryMs);
+  const endWallMs =
+    resolvedWallMs === null ? expiresWallMs : Math.min(Math.max(resolvedWallMs, startWallMs), nowWallMs);
   return {
     labels: withoutEmpty(labels),
     annotations: withoutEmpty(annotations),
-    startsAt: isoTime(startMs),
-    endsAt: isoTime(endMs),
+    startsAt: isoTime(startWallMs),
+    endsAt: isoTime(endWallMs),
     ...(url === '' ? {} : { generatorURL: url }),
   };
 }
@@ -96,15 +101,15 @@ function postable(
 export function withKnown(
   alert: PostableAlert,
   known: readonly KnownAlert[],
-  nowMs: number,
+  nowWallMs: number,
 ): readonly PostableAlert[] {
-  const isOver = Date.parse(alert.endsAt) <= nowMs;
-  const startMs = Date.parse(alert.startsAt);
-  if (isOver && known.some(({ startsAt }) => Date.parse(startsAt) > startMs)) return [];
+  const isOver = Date.parse(alert.endsAt) <= nowWallMs;
+  const startWallMs = Date.parse(alert.startsAt);
+  if (isOver && known.some(({ startsAt }) => Date.parse(startsAt) > startWallMs)) return [];
   const others = known.filter(({ labels }) => labels.severity !== alert.labels.severity);
   return [
     alert,
-    ...others.map(({ labels, startsAt }) => ({ ...alert, labels, startsAt, endsAt: isoTime(nowMs) })),
+    ...others.map(({ labels, startsAt }) => ({ ...alert, labels, startsAt, endsAt: isoTime(nowWallMs) })),
   ];
 }
 

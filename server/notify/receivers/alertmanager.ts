@@ -49,9 +49,9 @@ async function sendToPeer(
   base: string,
   options: Options,
 ): Promise<DeliveryResult> {
-  const nowMs = options.ports.clock.wallMs();
+  const nowWallMs = options.ports.clock.wallMs();
   const url = `${base.replace(/\/+$/, '')}/api/v2/alerts`;
-  const alertsIn = (content: Notification) => alertsOf(content, options.config.labels ?? {}, nowMs);
+  const alertsIn = (content: Notification) => alertsOf(content, options.config.labels ?? {}, nowWallMs);
   const known = new Map<string, readonly KnownAlert[]>();
   if (notification.number > 1) {
     for (const alert of alertsIn(notification)) {
@@ -61,7 +61,7 @@ async function sendToPeer(
   return post(notification, options, (content) => ({
     url,
     body: alertsIn(content).flatMap((alert) =>
-      withKnown(alert, known.get(JSON.stringify(alert.labels)) ?? [], nowMs),
+      withKnown(alert, known.get(JSON.stringify(alert.labels)) ?? [], nowWallMs),
     ),
   }));
 }

@@ -47,7 +47,7 @@ function compose(config: ReceiverOf<'pagerduty'>, notification: Notification): M
         summary: truncated(title, summaryCharsMax) || 'rollcall',
         source: first?.node || 'rollcall',
         severity,
-        ...(first === undefined ? {} : { timestamp: new Date(first.sinceMs).toISOString() }),
+        ...(first === undefined ? {} : { timestamp: new Date(first.sinceWallMs).toISOString() }),
         component: first?.serviceName || first?.service || undefined,
         class: first?.check || undefined,
         custom_details: { text, total, alerts: toJson(notification).Alerts },

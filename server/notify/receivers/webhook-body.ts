@@ -14,16 +14,18 @@ const encoders: Readonly<Record<BodyFormat, (value: string) => string>> = {
   text: (value) => value,
 };
 
-/** `nowMs` is in Unix milliseconds. */
+/** `nowWallMs` is in Unix milliseconds. */
 export function webhookBody(
   { body, headers }: ReceiverOf<'webhook'>,
   notification: Notification,
-  nowMs: number,
+  nowWallMs: number,
 ): string {
   if (body === undefined) return JSON.stringify(toJson(notification));
   const encode = encoders[bodyFormatOf(headers)];
   return replacePlaceholders(templateText(body), (name) => {
     const isField = name === 'title' || name === 'text' || name === 'key';
-    return encode(isField ? notification[name] : renderText(notification, { text: `\${${name}}` }, nowMs));
+    return encode(
+      isField ? notification[name] : renderText(notification, { text: `\${${name}}` }, nowWallMs),
+    );
   });
 }

@@ -16,11 +16,11 @@ export const webhook: MakeReceiver<'webhook'> = (config, ports) => ({
     ),
 });
 
-function compose(config: ReceiverOf<'webhook'>, notification: Notification, nowMs: number): Message {
+function compose(config: ReceiverOf<'webhook'>, notification: Notification, nowWallMs: number): Message {
   const { url, secret } = config;
   const { key } = notification;
-  const body = webhookBody(config, notification, nowMs);
-  const timestamp = `${Math.floor(nowMs / 1_000)}`;
+  const body = webhookBody(config, notification, nowWallMs);
+  const timestamp = `${Math.floor(nowWallMs / 1_000)}`;
   const headers = { 'Idempotency-Key': key, 'webhook-id': key, 'webhook-timestamp': timestamp };
   if (secret === undefined) return { url, headers, body };
   return {

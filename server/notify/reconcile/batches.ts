@@ -39,7 +39,7 @@ export function batchesOf(
   );
   const combined = byLane.get(combinedLane) ?? [];
   const routed = merged(news.map((each) => batchByRoute(receiver, byLane, each)));
-  const ready = routed.filter((batch) => pass.hasReached(groupReadyMs(batch)));
+  const ready = routed.filter((batch) => pass.hasReached(groupReadyClusterMs(batch)));
   const updates = ready.filter((batch) => batch.news.some(({ known }) => known !== undefined));
   const fresh = ready.filter((batch) => batch.news.every(({ known }) => known === undefined));
   // The outbox itself combines the notifications for people.
@@ -50,10 +50,10 @@ export function batchesOf(
   if (receiver.ungrouped) return ready;
   const bySeverity = groupBy(fresh, (batch) => batch.news[0]!.severity);
   const released = [...bySeverity].flatMap(([severity, batches]) => {
-    const recent = times.filter((each) => each.severity === severity && isRecent(pass, each.atMs));
+    const recent = times.filter((each) => each.severity === severity && isRecent(pass, each.atClusterMs));
     const unrelated = unrelatedOf(pass, recent);
     const parts = groupBy(batches, (batch) => batch.news.every(({ problem }) => unrelated.has(problem.id)));
-    const held = { batches: parts.get(false) ?? [], endMs: burstEndMs(pass, recent) };
+    const held = { batches: parts.get(false) ?? [], endClusterMs: burstEndClusterMs(pass, recent) };
     return [...(parts.get(true) ?? []), ...afterBurst(pass, receiver, combined, held)];
   });
   const outages =
@@ -91,18 +91,18 @@ function merged(batches: readonly Batch[]): Batch[] {
   }));
 }
 
-function groupReadyMs({ kind, incident, news }: Batch): number {
-  return earliest(news, ({ atMs, recipient: { route } }) => {
-    if (kind === 'single') return atMs;
-    if (incident === undefined) return atMs + route.groupWaitMs;
-    if (kind !== 'group') return Math.max(atMs, incident.notifiedMs + burstMs);
+function groupReadyClusterMs({ kind, incident, news }: Batch): number {
+  return earliest(news, ({ atClusterMs, recipient: { route } }) => {
+    if (kind === 'single') return atClusterMs;
+    if (incident === undefined) return atClusterMs + route.groupWaitMs;
+    if (kind !== 'group') return Math.max(atClusterMs, incident.notifiedClusterMs + burstMs);
     // Reminders and acknowledgements that are sent meanwhile must not make it wait longer.
-    return Math.max(atMs, Math.min(atMs, incident.notifiedMs) + route.groupIntervalMs);
+    return Math.max(atClusterMs, Math.min(atClusterMs, incident.notifiedClusterMs) + route.groupIntervalMs);
   });
 }
 
-function isRecent({ now }: Pass, atMs: number): boolean {
-  return atMs >= Math.max(0, now.elapsedMs - joinMs) && atMs <= now.elapsedMs + defaultDelayMs;
+function isRecent({ now }: Pass, atClusterMs: number): boolean {
+  return atClusterMs >= Math.max(0, now.clusterMs - joinMs) && atClusterMs <= now.clusterMs + defaultDelayMs;
 }
 
 /** If many nodes or one check on many nodes have failed: the ids of the few other problems. They do not wait. */
@@ -112,16 +112,20 @@ function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
   const [most = [], ...others] = [...byName.values()].sort((a, b) => b.length - a.length);
   const ids = others.flat().map(({ problem }) => problem.id);
   // In the first seconds, the other checks of the same outage are few too.
-  const hasLasted = most.length >= 2 * min && pass.hasReached(earliest(most, ({ atMs }) => atMs) + holdMs);
+  const hasLasted =
+    most.length >= 2 * min && pass.hasReached(earliest(most, ({ atClusterMs }) => atClusterMs) + holdMs);
   return new Set(hasLasted && ids.length < min ? ids : []);
 }
 
 /** When the newest burst ends unless more nodes fail; `-never` if there was none. */
-function burstEndMs({ input }: Pass, times: FoundNews['times']): number {
-  const byNode = new Map(times.map(({ problem, atMs }) => [problem.node, atMs]));
+function burstEndClusterMs({ input }: Pass, times: FoundNews['times']): number {
+  const byNode = new Map(times.map(({ problem, atClusterMs }) => [problem.node, atClusterMs]));
   const sorted = [...byNode.values()].sort((a, b) => a - b);
   const others = Math.max(1, Math.ceil(input.config.outage.min / 2) - 1);
-  return (sorted.findLast((atMs, n) => (sorted[n + others] ?? never) - atMs < burstMs) ?? -never) + burstMs;
+  return (
+    (sorted.findLast((atClusterMs, n) => (sorted[n + others] ?? never) - atClusterMs < burstMs) ?? -never) +
+    burstMs
+  );
 }
 
 /** Nothing while the batches wait for the end of a burst; then they are combined if they are many. */
@@ -129,22 +133,25 @@ function afterBurst(
   pass: Pass,
   receiver: ReceiverInput,
   combined: readonly Incident[],
-  { batches, endMs }: { readonly batches: readonly Batch[]; readonly endMs: number },
+  { batches, endClusterMs }: { readonly batches: readonly Batch[]; readonly endClusterMs: number },
 ): readonly Batch[] {
   const { state, config } = pass.input;
   const news = batches.flatMap((batch) => batch.news);
-  const firstMs = earliest(news, ({ atMs }) => atMs);
-  if (endMs <= firstMs) return batches;
+  const firstClusterMs = earliest(news, ({ atClusterMs }) => atClusterMs);
+  if (endClusterMs <= firstClusterMs) return batches;
   const count = Math.min(batches.length, new Set(news.map(({ problem }) => problem.node)).size);
-  const continued = combined.filter(({ notifiedMs }) => firstMs - notifiedMs < burstMs);
+  const continued = combined.filter(({ notifiedClusterMs }) => firstClusterMs - notifiedClusterMs < burstMs);
   const isReported = continued.some(({ number }) => number >= longHold.afterNumber);
-  const limitMs = Math.max(
-    earliest(news, ({ atMs, recipient }) => atMs + holdMs - Math.min(recipient.delayMs, defaultDelayMs)),
-    isReported ? firstMs + Math.min(count * longHold.perNodeMs, longHold.maxMs) : 0,
+  const limitClusterMs = Math.max(
+    earliest(
+      news,
+      ({ atClusterMs, recipient }) => atClusterMs + holdMs - Math.min(recipient.delayMs, defaultDelayMs),
+    ),
+    isReported ? firstClusterMs + Math.min(count * longHold.perNodeMs, longHold.maxMs) : 0,
   );
-  if (!pass.hasReached(Math.min(endMs, limitMs))) return [];
+  if (!pass.hasReached(Math.min(endClusterMs, limitClusterMs))) return [];
   // A program gets each problem by itself, unless this looks like an outage that is not detected yet.
-  const isGrowing = endMs > pass.now.elapsedMs && count >= 2 * config.outage.min;
+  const isGrowing = endClusterMs > pass.now.clusterMs && count >= 2 * config.outage.min;
   const isMany = isGrowing || continued.length > 0 || (receiver.isForPeople && count >= config.outage.min);
   return batches.map((batch) => {
     const { problem, severity } = batch.news[0]!;
@@ -154,7 +161,7 @@ function afterBurst(
 }
 
 function combine({ now }: Pass, combined: readonly Incident[], news: readonly News[], scope: string): Batch {
-  const recent = combined.filter(({ notifiedMs }) => now.elapsedMs - notifiedMs < joinMs);
+  const recent = combined.filter(({ notifiedClusterMs }) => now.clusterMs - notifiedClusterMs < joinMs);
   const incident = recent.find((each) => each.scope === scope) ?? recent.find((each) => each.scope === '');
   return { kind: 'combined', lane: combinedLane, scope, news, incident };
 }
@@ -163,14 +170,14 @@ function combine({ now }: Pass, combined: readonly Incident[], news: readonly Ne
 function newOutages(pass: Pass, open: readonly Incident[]): string[] {
   const { state, now } = pass.input;
   const unknown = [...state.outages.values()].filter(
-    ({ startMs, scope }) =>
-      now.wallMs - startMs < longHold.maxMs && !open.some((each) => each.scope === scope),
+    ({ startWallMs, scope }) =>
+      now.wallMs - startWallMs < longHold.maxMs && !open.some((each) => each.scope === scope),
   );
   if (unknown.length === 0) return [];
   // Nothing is urgent about it, so it waits for the final number.
   const isGrowing = pass.input.problems.some(
-    ({ kind, sinceMs }) =>
-      kind !== 'server' && !pass.hasReached(now.elapsedMs + sinceMs + burstMs - now.wallMs),
+    ({ kind, sinceWallMs }) =>
+      kind !== 'server' && !pass.hasReached(now.clusterMs + sinceWallMs + burstMs - now.wallMs),
   );
   return isGrowing ? [] : unknown.map(({ scope }) => scope);
 }

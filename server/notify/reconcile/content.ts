@@ -20,7 +20,17 @@ export function shortOutput(output: string, kind: Incident['kind']): string {
 }
 
 export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
-  const { node, service, serviceName, check, checkName: name, status, sinceMs, offset, datacenter } = problem;
+  const {
+    node,
+    service,
+    serviceName,
+    check,
+    checkName: name,
+    status,
+    sinceWallMs,
+    offset,
+    datacenter,
+  } = problem;
   const labels = { ...problem.labels, datacenter };
   const output = shortOutput(problem.output, kind);
   return {
@@ -31,8 +41,8 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
     name,
     status,
     output,
-    sinceMs,
-    resolvedMs: null,
+    sinceWallMs,
+    resolvedWallMs: null,
     labels,
     offset,
   };
@@ -79,12 +89,12 @@ export function noticeOf(
   { id, receiver, lane, number }: Incident,
   content: Content,
 ): NewNotice {
-  return { ...content, receiver, lane, number, incident: id, createdMs: now.wallMs };
+  return { ...content, receiver, lane, number, incident: id, createdWallMs: now.wallMs };
 }
 
 /** Adds the next notification of the incident to the result, and returns the incident after it. */
 export function notify(pass: Pass, incident: Incident, content: Content): Incident {
-  const next = { ...incident, number: incident.number + 1, notifiedMs: pass.now.elapsedMs };
+  const next = { ...incident, number: incident.number + 1, notifiedClusterMs: pass.now.clusterMs };
   pass.notices.push(noticeOf(pass, next, content));
   return next;
 }

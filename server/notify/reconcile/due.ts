@@ -19,7 +19,7 @@ export interface News {
   readonly severity: Severity;
   readonly recipient: Recipient;
   /** Cluster time since which it is due. */
-  readonly atMs: number;
+  readonly atClusterMs: number;
   /** Set if the receiver knows it as a warning, or as acknowledged. */
   readonly known?: Membership | undefined;
 }
@@ -27,7 +27,7 @@ export interface News {
 export interface FoundNews {
   readonly news: readonly News[];
   /** When problems became due or will, whether notified or not. It shows how fast nodes are failing. */
-  readonly times: ReadonlyArray<Pick<News, 'problem' | 'severity' | 'atMs'>>;
+  readonly times: ReadonlyArray<Pick<News, 'problem' | 'severity' | 'atClusterMs'>>;
 }
 
 /** Null for a problem whose end an earlier call has dealt with. */
@@ -49,7 +49,7 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
     severity: isOpen ? problem.severity : null,
     suppressedBy,
     isAcknowledged,
-    releasedMs: isReleased ? pass.now.elapsedMs + graceMs : (before?.releasedMs ?? null),
+    releasedClusterMs: isReleased ? pass.now.clusterMs + graceMs : (before?.releasedClusterMs ?? null),
     parent: suppression?.parent?.name ?? before?.parent ?? '',
     due: [],
     ended: isOpen ? null : problem,
@@ -75,18 +75,19 @@ export function findNews(
     const known = all.find(({ member }) => member.severity === 'critical') ?? all[0];
     const due = dueOf(pass, problem, receiver, known);
     if (due === null) continue;
-    const { severity, atMs } = due;
-    times.push({ problem, severity, atMs });
-    if (!pass.hasReached(atMs)) continue;
+    const { severity, atClusterMs } = due;
+    times.push({ problem, severity, atClusterMs });
+    if (!pass.hasReached(atClusterMs)) continue;
     const earlier = news.get(problem.key);
     // While a notification waits, one past failure stands for the later ones. Otherwise they would have no limit.
-    if (earlier?.severity === severity && problem.ended !== null && earlier.atMs < atMs) continue;
+    if (earlier?.severity === severity && problem.ended !== null && earlier.atClusterMs < atClusterMs)
+      continue;
     pass.progress.set(id, { ...progress, due: [...progress.due, due] });
     if (due.isNotified || earlier !== undefined || isEnding(problem, known)) continue;
     news.set(problem.key, {
       problem,
       severity,
-      atMs,
+      atClusterMs,
       known,
       recipient: pass.recipient(problem, receiver, severity)!,
     });
@@ -104,11 +105,11 @@ function isEnding(problem: Problem, known: Membership | undefined): boolean {
 
 /** The worst severity that is due or notified; otherwise when the current one will be due. */
 function dueOf(pass: Pass, problem: Problem, receiver: string, known: Membership | undefined): Due | null {
-  const { elapsedMs } = pass.now;
+  const { clusterMs } = pass.now;
   const { severityOffset } = problem;
   const progress = pass.before.progress.get(problem.id);
   const before = progress?.due.find((due) => due.receiver === receiver);
-  const wasCritical = problem.severity === 'warning' && problem.criticalSinceMs !== null;
+  const wasCritical = problem.severity === 'warning' && problem.criticalSinceWallMs !== null;
   for (const severity of wasCritical ? (['critical', 'warning'] as const) : [problem.severity]) {
     const isCurrent = problem.ended === null && severity === problem.severity;
     const same = before?.severity === severity ? before : undefined;
@@ -118,11 +119,12 @@ function dueOf(pass: Pass, problem: Problem, receiver: string, known: Membership
     const isMissed = !wasNotified && (progress?.severity === severity || isUnseenAs(pass, problem, severity));
     if (!isCurrent && !isWaiting && !isMissed) continue;
     if (knows(pass, problem, severity, known))
-      return { receiver, severity, severityOffset, atMs: same?.atMs ?? -1, isNotified: true };
-    const readyMs = readyMsOf(pass, problem, receiver, severity);
-    if (readyMs === never || (!isCurrent && readyMs > elapsedMs)) continue;
-    const atMs = isWaiting && readyMs <= elapsedMs ? same.atMs : Math.max(readyMs, elapsedMs);
-    return { receiver, severity, severityOffset, atMs, isNotified: false };
+      return { receiver, severity, severityOffset, atClusterMs: same?.atClusterMs ?? -1, isNotified: true };
+    const readyClusterMs = readyMsOf(pass, problem, receiver, severity);
+    if (readyClusterMs === never || (!isCurrent && readyClusterMs > clusterMs)) continue;
+    const atClusterMs =
+      isWaiting && readyClusterMs <= clusterMs ? same.atClusterMs : Math.max(readyClusterMs, clusterMs);
+    return { receiver, severity, severityOffset, atClusterMs, isNotified: false };
   }
   return null;
 }
@@ -161,13 +163,20 @@ export function readyMsOf(pass: Pass, problem: Problem, receiver: string, severi
     delayLeftMs(pass, problem, recipient, severity) + (isCurrent ? 0 : route.groupWaitMs),
     stoppingLeftMs(pass, problem, recipient),
   );
-  const lastedMs = leftMs > 0 && problem.paused !== '' ? never : pass.now.elapsedMs + leftMs;
+  const lastedClusterMs = leftMs > 0 && problem.paused !== '' ? never : pass.now.clusterMs + leftMs;
   // An incident that stays open escalates, however short each of its failures is.
-  const openedMs = earliest(escalatesAfterMs > 0 ? pass.memberships(problem) : [], ({ incident, member }) =>
-    member.severity === severity && route.receivers.includes(incident.receiver) ? member.notifiedMs : never,
+  const openedClusterMs = earliest(
+    escalatesAfterMs > 0 ? pass.memberships(problem) : [],
+    ({ incident, member }) =>
+      member.severity === severity && route.receivers.includes(incident.receiver)
+        ? member.notifiedClusterMs
+        : never,
   );
-  const releasedMs = progress.releasedMs ?? -never;
-  return Math.max(Math.min(lastedMs, openedMs + escalatesAfterMs), releasedMs + escalatesAfterMs);
+  const releasedClusterMs = progress.releasedClusterMs ?? -never;
+  return Math.max(
+    Math.min(lastedClusterMs, openedClusterMs + escalatesAfterMs),
+    releasedClusterMs + escalatesAfterMs,
+  );
 }
 
 /** Earlier failures have used up the delay, but the newest one may be a part of stopping the instance. */
@@ -207,7 +216,7 @@ export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient
       return true;
     if (cause.ended !== null || cause.paused !== '' || pass.suppression(cause) !== null) return false;
     // It may be a part of stopping the instance.
-    if (!pass.hasReached(pass.now.elapsedMs + defaultDelayMs - cause.failingMs)) return true;
+    if (!pass.hasReached(pass.now.clusterMs + defaultDelayMs - cause.failingMs)) return true;
     // Causes can follow each other so that none of them outlasts its delay.
     const ownLeftMs = Math.max(0, delayLeftMs(pass, problem, recipient, 'critical'));
     return delayLeftMs(pass, cause, other, cause.severity) <= ownLeftMs + beforeParentMs;
@@ -217,10 +226,10 @@ export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient
 /** The cause with which the service went down, and later ones. A message about an earlier one did not tell of that. */
 function decisiveCauses(pass: Pass, problem: Problem): Problem[] {
   const causes = pass.causes(problem);
-  const sinceMs = (cause: Problem) => cause.criticalSinceMs ?? cause.sinceMs;
+  const sinceWallMs = (cause: Problem) => cause.criticalSinceWallMs ?? cause.sinceWallMs;
   const earlier = causes.filter(
     (cause) => cause.severityOffset <= problem.severityOffset && pass.suppression(cause) === null,
   );
-  const fromMs = Math.max(...earlier.map(sinceMs)) - defaultDelayMs;
-  return causes.filter((cause) => sinceMs(cause) >= fromMs);
+  const fromWallMs = Math.max(...earlier.map(sinceWallMs)) - defaultDelayMs;
+  return causes.filter((cause) => sinceWallMs(cause) >= fromWallMs);
 }

@@ -57,8 +57,8 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
     alert: severity === problem.severity ? alert : { ...alert, status: severity },
     severity,
     current: severity,
-    changedMs: pass.now.elapsedMs,
-    notifiedMs: pass.now.elapsedMs,
+    changedClusterMs: pass.now.clusterMs,
+    notifiedClusterMs: pass.now.clusterMs,
     notifiedOffset: pass.input.state.events.last,
     isAcknowledged: false,
     flapping:
@@ -90,7 +90,7 @@ function restOfOutage(
       known === undefined
         ? isConsequence && problem.failingMs >= recipient.delayMs + recipient.escalatesAfterMs
         : incident?.scope !== scope && (suppression === null || isConsequence);
-    return isListed ? [{ problem, severity, recipient, known, atMs: pass.now.elapsedMs }] : [];
+    return isListed ? [{ problem, severity, recipient, known, atClusterMs: pass.now.clusterMs }] : [];
   });
 }
 
@@ -103,5 +103,5 @@ function newIncident(
   // Ids are sent in HTTP and mail headers, which do not allow all characters.
   const digest = createHash('sha256').update(`${lane} ${scope} ${input.previous.sequence}`).digest('hex');
   const id = `${input.logId.slice(0, 8)}-${first.alert.offset}-${digest.slice(0, 8)}`;
-  return { id, receiver, kind, lane, scope, hasEnded: false, number: 0, notifiedMs: 0, members: [] };
+  return { id, receiver, kind, lane, scope, hasEnded: false, number: 0, notifiedClusterMs: 0, members: [] };
 }

@@ -32,12 +32,12 @@ function withoutEndedAcknowledgement(pass: Pass, member: Member): Member {
   if (!member.isAcknowledged || member.current === null) return member;
   const problem = problemOf(pass, member);
   if (pass.acknowledgedBy(problem) !== null || pass.suppression(problem) !== null) return member;
-  const alert = { ...member.alert, resolvedMs: pass.now.wallMs };
+  const alert = { ...member.alert, resolvedWallMs: pass.now.wallMs };
   return { ...member, key: '', problem: '', current: null, flapping: 'no', alert };
 }
 
 function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member): Member {
-  const { elapsedMs, wallMs } = pass.now;
+  const { clusterMs, wallMs } = pass.now;
   const own = pass.problems.get(member.problem);
   const newest = pass.newest.get(member.key);
   // While its recovery is not notified, the next failure continues it.
@@ -56,14 +56,15 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   if ((current === null) !== (member.current === null)) pass.countChange(receiver, member.key);
   const isHidden = problem === undefined || (current !== null && pass.suppression(problem) !== null);
   const output = isHidden ? member.alert.output : shortOutput(currentOutput(problem), kind);
-  const resolvedMs = current === null ? Math.max(problem?.ended?.atMs ?? wallMs, member.alert.sinceMs) : null;
-  const isSteady = elapsedMs - member.changedMs >= steadyMs || status === '' || status === 'left';
+  const resolvedWallMs =
+    current === null ? Math.max(problem?.ended?.atWallMs ?? wallMs, member.alert.sinceWallMs) : null;
+  const isSteady = clusterMs - member.changedClusterMs >= steadyMs || status === '' || status === 'left';
   return {
     ...member,
     problem: problem?.id ?? member.problem,
-    alert: { ...member.alert, status, output, resolvedMs },
+    alert: { ...member.alert, status, output, resolvedWallMs },
     current,
-    changedMs: current === member.current ? member.changedMs : elapsedMs,
+    changedClusterMs: current === member.current ? member.changedClusterMs : clusterMs,
     flapping: isSteady ? 'no' : member.flapping,
   };
 }
@@ -85,14 +86,14 @@ export function followUp(pass: Pass, receiver: ReceiverInput, incident: Incident
   const isWaiting = receiver.outbox.isWaiting(incident.lane);
   if (incident.hasEnded) {
     if (!isWaiting) refresh(pass, receiver, incident);
-    return pass.hasReached(incident.notifiedMs + receiver.refreshResolvedMs) ? null : incident;
+    return pass.hasReached(incident.notifiedClusterMs + receiver.refreshResolvedMs) ? null : incident;
   }
   // This limits the queue of a receiver that is down.
   if (isWaiting && incident.kind === 'combined') return incident;
   const recovered = incident.members.filter(
-    ({ current, flapping, changedMs, alert }) =>
+    ({ current, flapping, changedClusterMs, alert }) =>
       current === null &&
-      (flapping === 'no' || isDeregistered(pass, alert) || pass.hasReached(changedMs + steadyMs)),
+      (flapping === 'no' || isDeregistered(pass, alert) || pass.hasReached(changedClusterMs + steadyMs)),
   );
   if (recovered.length === incident.members.length) return resolve(pass, receiver, incident);
   const failing = incident.members.filter(({ current }) => current !== null);
@@ -135,12 +136,12 @@ function resolvePartly(
   if (recovered.length === 0 || failing.length === 0) return null;
   const route = pass.recipient(problemOf(pass, failing[0]!), incident.receiver)?.route;
   const intervalMs = (incident.kind === 'group' && route?.groupIntervalMs) || combinedIntervalMs;
-  const times = recovered.map(({ changedMs }) => changedMs);
-  const dueMs = Math.min(
+  const times = recovered.map(({ changedClusterMs }) => changedClusterMs);
+  const dueClusterMs = Math.min(
     Math.max(...times) + intervalMs,
     Math.min(...times) + recoveryIntervalsMax * intervalMs,
   );
-  if (!pass.hasReached(dueMs)) return null;
+  if (!pass.hasReached(dueClusterMs)) return null;
   const gone = new Set(recovered);
   const next = { ...incident, members: incident.members.filter((member) => !gone.has(member)) };
   const listed = recovered.filter(({ notifiesEnd }) => notifiesEnd);
@@ -175,7 +176,7 @@ function needsAttention(pass: Pass, member: Member): boolean {
 /** The last notification is no longer true: a critical problem is a warning now, or a flapping check keeps failing. */
 function correct(pass: Pass, incident: Incident, failing: readonly Member[]): Incident | null {
   const isOutdated = (member: Member) => {
-    const { severity, current, flapping, changedMs } = member;
+    const { severity, current, flapping, changedClusterMs } = member;
     const hasImproved = severity === 'critical' && current === 'warning';
     if (!hasImproved && !(flapping === 'yes' && severity === current)) return false;
     const problem = problemOf(pass, member);
@@ -183,7 +184,10 @@ function correct(pass: Pass, incident: Incident, failing: readonly Member[]): In
     const isOutsideHours = hasRoute && pass.recipient(problem, incident.receiver) === undefined;
     if (!needsAttention(pass, member) || isOutsideHours) return false;
     return pass.hasReached(
-      Math.max(changedMs + (hasImproved ? improvedMs : lastingMs), incident.notifiedMs + improvedMs),
+      Math.max(
+        changedClusterMs + (hasImproved ? improvedMs : lastingMs),
+        incident.notifiedClusterMs + improvedMs,
+      ),
     );
   };
   const outdated = new Set(failing.filter(isOutdated));
@@ -208,7 +212,7 @@ function repeat(pass: Pass, incident: Incident, failing: readonly Member[]): Inc
     const first = pass.recipient(problemOf(pass, member), incident.receiver);
     return Math.min(direct?.route.repeatMs ?? never, first?.route.repeatMs ?? never);
   });
-  if (!pass.hasReached(incident.notifiedMs + intervalMs)) return null;
+  if (!pass.hasReached(incident.notifiedClusterMs + intervalMs)) return null;
   const listed = failing.map(asListed).map((member) =>
     needsAttention(pass, member)
       ? {
@@ -228,9 +232,9 @@ function repeat(pass: Pass, incident: Incident, failing: readonly Member[]): Inc
 /** At each multiple of `refreshMs` after the newest notification, and in the first call of a leader. */
 function refresh(pass: Pass, { refreshMs }: ReceiverInput, incident: Incident): void {
   if (refreshMs === null) return;
-  const { notifiedMs, hasEnded, members } = incident;
-  const count = Math.floor((pass.input.previous.atMs - notifiedMs) / refreshMs);
-  if (!pass.hasReached(notifiedMs + (count + 1) * refreshMs)) return;
+  const { notifiedClusterMs, hasEnded, members } = incident;
+  const count = Math.floor((pass.input.previous.atClusterMs - notifiedClusterMs) / refreshMs);
+  if (!pass.hasReached(notifiedClusterMs + (count + 1) * refreshMs)) return;
   const content = hasEnded ? contentOf('resolved', members) : failingContent(pass, incident, members);
   pass.refreshes.push(noticeOf(pass, incident, content));
 }

@@ -25,7 +25,7 @@ export class Pass {
   readonly flap: Map<string, Flap>;
   readonly notices: NewNotice[] = [];
   readonly refreshes: NewNotice[] = [];
-  dueMs = never;
+  dueClusterMs = never;
   readonly #memberships: ReadonlyMap<string, readonly Membership[]>;
   readonly #recipients = {
     warning: new Map<Problem, Recipient[]>(),
@@ -48,14 +48,14 @@ export class Pass {
       if (this.newest.get(problem.key)?.ended !== null) this.newest.set(problem.key, problem);
     }
     this.#failedStarts = groupBy(all.filter(isFailedStart), ({ serviceName }) => serviceName);
-    this.flap = new Map([...before.flap].filter(([, flap]) => updateFlap(flap, this.now.elapsedMs, false)));
+    this.flap = new Map([...before.flap].filter(([, flap]) => updateFlap(flap, this.now.clusterMs, false)));
     this.#memberships = membershipsOf(before.incident.values());
   }
 
   /** Whether this cluster time has come. If not, `reconcile` asks to be called then. */
-  hasReached(atMs: number): boolean {
-    if (atMs <= this.now.elapsedMs) return true;
-    this.dueMs = Math.min(this.dueMs, atMs);
+  hasReached(atClusterMs: number): boolean {
+    if (atClusterMs <= this.now.clusterMs) return true;
+    this.dueClusterMs = Math.min(this.dueClusterMs, atClusterMs);
     return false;
   }
 
@@ -90,20 +90,22 @@ export class Pass {
   /** A service is suppressed if all its causes are, but not by the start period of an instance that replaces one that never passed. */
   #suppressionOfCauses(problem: Problem): Suppression | null {
     if (problem.causes.length === 0) return null;
-    const failedMs = earliest(this.#failedStarts.get(problem.serviceName) ?? [], ({ sinceMs, failingMs }) =>
-      sinceMs >= problem.sinceMs - defaultDelayMs ? sinceMs + failingMs : never,
+    const failedWallMs = earliest(
+      this.#failedStarts.get(problem.serviceName) ?? [],
+      ({ sinceWallMs, failingMs }) =>
+        sinceWallMs >= problem.sinceWallMs - defaultDelayMs ? sinceWallMs + failingMs : never,
     );
     const all = this.causes(problem).map((cause) => {
       const found = this.suppression(cause);
-      return found?.kind === 'start_period' && cause.sinceMs > failedMs ? null : found;
+      return found?.kind === 'start_period' && cause.sinceWallMs > failedWallMs ? null : found;
     });
     return all.includes(null) ? null : (all[0] ?? null);
   }
 
   /** The problem of a service is also acknowledged when all its causes are. */
   acknowledgedBy(problem: Problem): string | null {
-    const isLasting = ({ current, changedMs }: Member) =>
-      current !== null && this.hasReached(changedMs + lastingMs);
+    const isLasting = ({ current, changedClusterMs }: Member) =>
+      current !== null && this.hasReached(changedClusterMs + lastingMs);
     const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.memberships(each), isLasting);
     const inherited = this.causes(problem).map(by);
     return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));
@@ -113,8 +115,8 @@ export class Pass {
   countChange(receiver: string, key: string): boolean {
     const name = `${receiver}/${key}`;
     // It may have become steady since its last change.
-    const before = updateFlap(this.before.flap.get(name) ?? null, this.now.elapsedMs, false);
-    const flap = updateFlap(before, this.now.elapsedMs, true)!;
+    const before = updateFlap(this.before.flap.get(name) ?? null, this.now.clusterMs, false);
+    const flap = updateFlap(before, this.now.clusterMs, true)!;
     this.flap.set(name, flap);
     return flap.flapping;
   }

@@ -31,8 +31,11 @@ export function reconcile(input: ReconcileInput, before: Notified): Reconciled {
   }
   const incident = new Map(incidents.map((each) => [`${each.receiver}/${each.id}`, each]));
   // A problem that was notified just now may have ended already.
-  const dueMs = Math.min(pass.dueMs, input.now.elapsedMs + (notices.length > 0 ? 0 : unchangedMs(pass)));
-  return { notified: { incident, progress, flap }, notices, refreshes, dueMs };
+  const dueClusterMs = Math.min(
+    pass.dueClusterMs,
+    input.now.clusterMs + (notices.length > 0 ? 0 : unchangedMs(pass)),
+  );
+  return { notified: { incident, progress, flap }, notices, refreshes, dueClusterMs };
 }
 
 /** Milliseconds until a silence or a start period ends, or hours of routes can change. None of these changes the state. */
@@ -40,13 +43,13 @@ function unchangedMs(pass: Pass): number {
   const { now, state, receivers } = pass.input;
   const isSending = pass.refreshes.length > 0 || receivers.some(({ outbox }) => outbox.count > 0);
   // Start periods are given by the clock of the newest command.
-  const stateWallMs = state.events.timeMs + now.elapsedMs - state.elapsedMs;
+  const stateWallMs = state.events.wallMs + now.clusterMs - state.clusterMs;
   const suppressedMs = earliest([...pass.progress.keys()], (id) => {
     const problem = pass.problems.get(id)!;
-    const startingMs = (problem.startPeriodUntilMs ?? never) - stateWallMs;
+    const startingMs = (problem.startPeriodUntilWallMs ?? never) - stateWallMs;
     return Math.min(
       startingMs > 0 ? startingMs : never,
-      (pass.suppression(problem)?.untilMs ?? never) - now.wallMs,
+      (pass.suppression(problem)?.untilWallMs ?? never) - now.wallMs,
     );
   });
   return Math.min(suppressedMs, isSending ? sendingMs : minuteMs - (now.wallMs % minuteMs));

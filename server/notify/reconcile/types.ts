@@ -40,7 +40,7 @@ export interface ReconcileInput {
   readonly logId: string;
   readonly now: Now;
   /** Time of the previous call, and the newest event and notice after it. */
-  readonly previous: { readonly atMs: number; readonly offset: number; readonly sequence: number };
+  readonly previous: { readonly atClusterMs: number; readonly offset: number; readonly sequence: number };
 }
 
 /** A failure has lasted long enough for a receiver. From then on it is notified even if it ends first. */
@@ -50,7 +50,7 @@ export interface Due {
   /** See `Problem`. */
   readonly severityOffset: number;
   /** -1 if the receiver knew it from an earlier problem. */
-  readonly atMs: number;
+  readonly atClusterMs: number;
   readonly isNotified: boolean;
 }
 
@@ -61,7 +61,7 @@ export interface Progress {
   readonly suppressedBy: Suppression['kind'] | null;
   readonly isAcknowledged: boolean;
   /** When it could first be notified after a suppression or an acknowledgement; null if it had none. */
-  readonly releasedMs: number | null;
+  readonly releasedClusterMs: number | null;
   /** The failed parent that it waits or has waited for, such as `node router-1`, or ''. */
   readonly parent: string;
   readonly due: readonly Due[];
@@ -95,5 +95,5 @@ export interface Reconciled {
   /** See `Attempt.isRefresh`. */
   readonly refreshes: readonly NewNotice[];
   /** When to call it again if the state does not change. */
-  readonly dueMs: number;
+  readonly dueClusterMs: number;
 }

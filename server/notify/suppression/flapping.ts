@@ -10,7 +10,7 @@
 /** Small enough to be stored for each check that has changed in the last 20 minutes. */
 export interface Flap {
   /** Time of the newest sample, in milliseconds. */
-  readonly atMs: number;
+  readonly atClusterMs: number;
   /** Samples as bits, the newest in the lowest one; 1 is a change. */
   readonly samples: number;
   readonly flapping: boolean;
@@ -27,16 +27,20 @@ export const lastingMs = 60_000;
  * The state at this time, after a change of status if `hasChanged`. A first result is no change. Null when there is nothing left to
  * remember. Compare `flapping` with the value before: the difference is what to notify.
  */
-export function updateFlap(before: Flap | null, nowMs: number, hasChanged: boolean): Flap | null {
-  const { atMs, samples, flapping } = before ?? { atMs: nowMs, samples: 0, flapping: false };
-  const quiet = Math.max(0, Math.floor((nowMs - atMs) / sampleMs));
+export function updateFlap(before: Flap | null, nowClusterMs: number, hasChanged: boolean): Flap | null {
+  const { atClusterMs, samples, flapping } = before ?? {
+    atClusterMs: nowClusterMs,
+    samples: 0,
+    flapping: false,
+  };
+  const quiet = Math.max(0, Math.floor((nowClusterMs - atClusterMs) / sampleMs));
   const next = shift(shift(samples, quiet), hasChanged ? 1 : 0) | (hasChanged ? 1 : 0);
   const percent = percentOf(next);
   const isFlapping = flapping ? percent > steadyPercent : percent >= flappingPercent;
   if (next === 0 && !isFlapping) return null;
   // A clock that was set back must not stop the time until it has caught up.
-  const sampledMs = hasChanged ? nowMs : Math.min(nowMs, atMs + quiet * sampleMs);
-  return { atMs: sampledMs, samples: next, flapping: isFlapping };
+  const sampledClusterMs = hasChanged ? nowClusterMs : Math.min(nowClusterMs, atClusterMs + quiet * sampleMs);
+  return { atClusterMs: sampledClusterMs, samples: next, flapping: isFlapping };
 }
 
 /** Adds samples without a change. */

@@ -47,7 +47,11 @@ type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages'>;
  * Which outages begin and end now. It reads the nodes that have a failure, and counts all nodes only for a scope in which enough of them
  * fail. It yields often, so that other work can run in between.
  */
-export function* surveyOutages(input: Input, settings: OutageSettings, nowMs: number): Work<OutageReport> {
+export function* surveyOutages(
+  input: Input,
+  settings: OutageSettings,
+  nowWallMs: number,
+): Work<OutageReport> {
   const { catalog, outages } = input;
   const { nodeState, checkStatus } = catalog.lookups;
   const failingByScope = new Map([...outages.keys()].map((scope) => [scope, new Set<string>()]));
@@ -55,7 +59,7 @@ export function* surveyOutages(input: Input, settings: OutageSettings, nowMs: nu
   yield* forEachSliced(names, (name) => {
     const node = catalog.node(name);
     if (node === undefined || node.state === 'left') return;
-    for (const scope of failingScopes(input, node, nowMs - settings.withinMs))
+    for (const scope of failingScopes(input, node, nowWallMs - settings.withinMs))
       failingByScope.set(scope, (failingByScope.get(scope) ?? new Set<string>()).add(name));
   });
   const found = new Map<OutageScope, Members>();
@@ -64,10 +68,10 @@ export function* surveyOutages(input: Input, settings: OutageSettings, nowMs: nu
     found.set(scope, { total: yield* countNodes(catalog, scope), failing });
   }
   const needed = ({ total }: Members) => Math.max(settings.min, settings.share * total);
-  const ended = [...outages.values()].flatMap(({ scope, startMs }) => {
+  const ended = [...outages.values()].flatMap(({ scope, startWallMs }) => {
     const { total, failing } = found.get(scope) ?? { total: 0, failing: new Set() };
     const isOver = failing.size < needed({ total, failing: new Set() }) * endShare;
-    return isOver || nowMs - startMs > outageMsMax ? [{ scope, total, failing: failing.size }] : [];
+    return isOver || nowWallMs - startWallMs > outageMsMax ? [{ scope, total, failing: failing.size }] : [];
   });
   const begun: Array<OutageReport['begun'][number]> = [];
   while (outages.size + begun.length < outagesMax) {
@@ -99,13 +103,20 @@ function mostSpecific(
     .toSorted((a, b) => shareOf(b) - shareOf(a) || (a[0] < b[0] ? -1 : 1))[0];
 }
 
-/** The datacenter and tags in which the node has failed since their outage began, or since `fromMs`. */
-function failingScopes({ catalog, nodeExits, outages }: Input, node: NodeRow, fromMs: number): OutageScope[] {
+/** The datacenter and tags in which the node has failed since their outage began, or since `fromWallMs`. */
+function failingScopes(
+  { catalog, nodeExits, outages }: Input,
+  node: NodeRow,
+  fromWallMs: number,
+): OutageScope[] {
   const failures = [...failuresOf(catalog, node, nodeExits.get(node.name))];
-  const sinceMs = (scope: OutageScope, otherwiseMs: number) => outages.get(scope)?.sinceMs ?? otherwiseMs;
-  const isExplained = failures.some(([scope, failedMs]) => failedMs >= sinceMs(scope, Infinity));
+  const sinceWallMs = (scope: OutageScope, otherwiseWallMs: number) =>
+    outages.get(scope)?.sinceWallMs ?? otherwiseWallMs;
+  const isExplained = failures.some(([scope, failedWallMs]) => failedWallMs >= sinceWallMs(scope, Infinity));
   return failures
-    .filter(([scope, failedMs]) => failedMs >= sinceMs(scope, isExplained ? Infinity : fromMs))
+    .filter(
+      ([scope, failedWallMs]) => failedWallMs >= sinceWallMs(scope, isExplained ? Infinity : fromWallMs),
+    )
     .map(([scope]) => scope);
 }
 
@@ -136,22 +147,22 @@ function failuresOf(
   node: NodeRow,
   exit: NodeExit | undefined,
 ): ReadonlyMap<OutageScope, number> {
-  const nodeMs = node.state === 'failed' ? (exit?.endedMs[0] ?? 0) : never;
-  let anyMs = nodeMs;
+  const nodeWallMs = node.state === 'failed' ? (exit?.endedWallMs[0] ?? 0) : never;
+  let anyWallMs = nodeWallMs;
   /** By service id. */
-  const failedMs = new Map<string, number>();
+  const failedWallMs = new Map<string, number>();
   for (const check of catalog.checksOf(node.name)) {
     if (!isCritical(check)) continue;
-    const changedMs = Date.parse(check.lastChange);
-    anyMs = Math.max(anyMs, changedMs);
-    failedMs.set(check.serviceId, Math.max(changedMs, failedMs.get(check.serviceId) ?? never));
+    const changedWallMs = Date.parse(check.lastChange);
+    anyWallMs = Math.max(anyWallMs, changedWallMs);
+    failedWallMs.set(check.serviceId, Math.max(changedWallMs, failedWallMs.get(check.serviceId) ?? never));
   }
-  const failures = new Map([[scopeOfNode(node), anyMs]]);
+  const failures = new Map([[scopeOfNode(node), anyWallMs]]);
   for (const { id, tags } of catalog.servicesOf(node.name)) {
-    const serviceMs = Math.max(nodeMs, failedMs.get(id) ?? never);
+    const serviceWallMs = Math.max(nodeWallMs, failedWallMs.get(id) ?? never);
     for (const tag of tags) {
       const scope = scopeOfTag(tag);
-      failures.set(scope, Math.max(serviceMs, failures.get(scope) ?? never));
+      failures.set(scope, Math.max(serviceWallMs, failures.get(scope) ?? never));
     }
   }
   return failures;
@@ -169,7 +180,7 @@ function isCritical({ status, type, id }: CheckRow): boolean {
 /** The outage to which an alert belongs, or null. */
 export function outageOf(
   { catalog, outages }: Pick<State, 'catalog' | 'outages'>,
-  alert: Pick<Alert, 'node' | 'service' | 'check' | 'sinceMs'>,
+  alert: Pick<Alert, 'node' | 'service' | 'check' | 'sinceWallMs'>,
 ): Outage | null {
   const node = outages.size === 0 ? undefined : catalog.node(alert.node);
   if (node === undefined) return null;
@@ -179,5 +190,5 @@ export function outageOf(
     .filter(({ id }) => (alert.check === '' ? true : id === alert.service));
   const scopes = [scopeOfNode(node), ...services.flatMap(({ tags }) => tags.map(scopeOfTag))];
   const found = scopes.map((scope) => outages.get(scope)).find((outage) => outage !== undefined);
-  return found !== undefined && alert.sinceMs >= found.sinceMs ? found : null;
+  return found !== undefined && alert.sinceWallMs >= found.sinceWallMs ? found : null;
 }

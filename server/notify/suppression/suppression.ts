@@ -15,23 +15,27 @@ export interface Suppression {
   /** For people, such as `consequence of the failure of node router-1`. */
   readonly reason: string;
   /** End of a silence, Unix milliseconds. */
-  readonly untilMs?: number;
+  readonly untilWallMs?: number;
   /** The failure at the root, and whether a silence or maintenance applies to it. */
   readonly parent?: { readonly name: string; readonly node: string; readonly isSilenced: boolean };
 }
 
 const starting: Suppression = { kind: 'start_period', reason: 'it is new and has not passed yet' };
 
-/** What applies to the problem itself, or null. `nowMs`: Unix milliseconds. */
-export function suppressionOf(state: Readonly<State>, problem: Problem, nowMs: number): Suppression | null {
+/** What applies to the problem itself, or null. `nowWallMs`: Unix milliseconds. */
+export function suppressionOf(
+  state: Readonly<State>,
+  problem: Problem,
+  nowWallMs: number,
+): Suppression | null {
   const { node, service, serviceName, tags, check, checkName: name, labels, datacenter } = problem;
   const named = { node, service, serviceName, tags, check, name, labels, datacenter };
-  return suppressedBy(state, named, nowMs) ?? (problem.isStarting ? starting : null);
+  return suppressedBy(state, named, nowWallMs) ?? (problem.isStarting ? starting : null);
 }
 
 /** The silence, maintenance or failed parent that applies to a node or check, whether it fails or not. */
-export function suppressedBy(state: Readonly<State>, subject: Named, nowMs: number): Suppression | null {
-  return plannedOf(state, subject, nowMs) ?? dependencyOf(state, subject, nowMs);
+export function suppressedBy(state: Readonly<State>, subject: Named, nowWallMs: number): Suppression | null {
+  return plannedOf(state, subject, nowWallMs) ?? dependencyOf(state, subject, nowWallMs);
 }
 
 /**
@@ -69,7 +73,7 @@ export function acknowledgedBy(
   return names.find((name) => name !== null) ?? null;
 }
 
-function dependencyOf(state: Readonly<State>, subject: Named, nowMs: number): Suppression | null {
+function dependencyOf(state: Readonly<State>, subject: Named, nowWallMs: number): Suppression | null {
   const cause = causeOf(state, subject);
   if (cause === null) return null;
   const { node, check, isMaintenance = false } = cause;
@@ -84,6 +88,6 @@ function dependencyOf(state: Readonly<State>, subject: Named, nowMs: number): Su
   return {
     kind: 'parent',
     reason: `consequence of ${isMaintenance ? `maintenance on ${name}${advice}` : failure}`,
-    parent: { name, node, isSilenced: isMaintenance || plannedOf(state, named, nowMs) !== null },
+    parent: { name, node, isSilenced: isMaintenance || plannedOf(state, named, nowWallMs) !== null },
   };
 }

@@ -58,7 +58,7 @@ export function problemLines(
   }
   // Agents send an output to the servers only with a change of status.
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
-  const ageMs = wallMs - (Date.parse(row?.lastChange ?? '') || problem.sinceMs);
+  const ageMs = wallMs - (Date.parse(row?.lastChange ?? '') || problem.sinceWallMs);
   if (problem.kind === 'check' && problem.output !== '' && ageMs >= oldOutputMs) {
     lines.push(`Output (up to ${durationText(ageMs)} old):`);
   }

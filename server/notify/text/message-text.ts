@@ -75,7 +75,7 @@ function stateOf({ kind, alerts, note = '' }: Headline): string {
     case 'resolved':
       return `${endWordOf(alerts)} after ${durationOf(alerts, 0)}`;
     case 'summary':
-      return alerts.some(({ resolvedMs }) => resolvedMs === null)
+      return alerts.some(({ resolvedWallMs }) => resolvedWallMs === null)
         ? 'Summary, not all recovered'
         : 'Summary, all ended';
     case 'outage':
@@ -103,36 +103,36 @@ function capitalized(text: string): string {
 }
 
 /** `Since 03:12 UTC (12 min)`, or `From 03:12 to 03:24 UTC (12 min)`; '' without alerts. */
-export function timeOf({ alerts, kind }: Content, atMs: number): string {
+export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
   if (alerts.length === 0 || kind === 'quorum_back') return '';
-  const { startMs, endMs } = spanOf(alerts);
-  const start = clockTime(startMs, atMs);
-  const duration = durationOf(alerts, atMs);
-  const isShort = (endMs ?? atMs) - startMs < 60_000;
-  if (endMs === null) return isShort ? `Since ${start} UTC` : `Since ${start} UTC (${duration})`;
+  const { startWallMs, endWallMs } = spanOf(alerts);
+  const start = clockTime(startWallMs, atWallMs);
+  const duration = durationOf(alerts, atWallMs);
+  const isShort = (endWallMs ?? atWallMs) - startWallMs < 60_000;
+  if (endWallMs === null) return isShort ? `Since ${start} UTC` : `Since ${start} UTC (${duration})`;
   if (isShort) return `At ${start} UTC for ${duration}`;
-  return `From ${start} to ${clockTime(endMs, atMs)} UTC (${duration})`;
+  return `From ${start} to ${clockTime(endWallMs, atWallMs)} UTC (${duration})`;
 }
 
-/** Time from the first start to the last end, or to `atMs` while it lasts; '' without alerts. */
-export function durationOf(alerts: readonly Alert[], atMs: number): string {
+/** Time from the first start to the last end, or to `atWallMs` while it lasts; '' without alerts. */
+export function durationOf(alerts: readonly Alert[], atWallMs: number): string {
   if (alerts.length === 0) return '';
-  const { startMs, endMs } = spanOf(alerts);
-  return durationText(Math.max(0, (endMs ?? atMs) - startMs));
+  const { startWallMs, endWallMs } = spanOf(alerts);
+  return durationText(Math.max(0, (endWallMs ?? atWallMs) - startWallMs));
 }
 
-function spanOf(alerts: readonly Alert[]): { startMs: number; endMs: number | null } {
-  const ends = alerts.flatMap(({ resolvedMs }) => resolvedMs ?? []);
+function spanOf(alerts: readonly Alert[]): { startWallMs: number; endWallMs: number | null } {
+  const ends = alerts.flatMap(({ resolvedWallMs }) => resolvedWallMs ?? []);
   return {
-    startMs: Math.min(...alerts.map(({ sinceMs }) => sinceMs)),
-    endMs: ends.length < alerts.length ? null : Math.max(...ends),
+    startWallMs: Math.min(...alerts.map(({ sinceWallMs }) => sinceWallMs)),
+    endWallMs: ends.length < alerts.length ? null : Math.max(...ends),
   };
 }
 
-/** `03:12`, with the date if it is another day than that of `atMs`. */
-function clockTime(ms: number, atMs: number): string {
+/** `03:12`, with the date if it is another day than that of `atWallMs`. */
+function clockTime(ms: number, atWallMs: number): string {
   const [date, time = ''] = new Date(ms).toISOString().split('T');
-  const isToday = new Date(atMs).toISOString().startsWith(`${date}`);
+  const isToday = new Date(atWallMs).toISOString().startsWith(`${date}`);
   return `${isToday ? '' : `${date} `}${time.slice(0, 5)}`;
 }
 
@@ -151,11 +151,11 @@ export function durationText(ms: number): string {
 export function memberLines({ alerts, total, kind }: Content): string {
   const showsState =
     kind === 'summary' ||
-    (alerts.some(({ resolvedMs }) => resolvedMs !== null) && endWordOf(alerts) !== 'Recovered');
+    (alerts.some(({ resolvedWallMs }) => resolvedWallMs !== null) && endWordOf(alerts) !== 'Recovered');
   const lines = alerts.slice(0, membersMax).map((alert) => {
     const output = alert.output.trim().split('\n', 1)[0]!.slice(0, memberOutputCharsMax);
     const state = stateOf({
-      kind: alert.resolvedMs === null ? 'firing' : 'resolved',
+      kind: alert.resolvedWallMs === null ? 'firing' : 'resolved',
       alerts: [alert],
       total: 1,
     });

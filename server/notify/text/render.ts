@@ -11,7 +11,7 @@ export function notificationOf(
   config: NotifyConfig,
   { logId, linkKey, path }: { readonly logId: string; readonly linkKey: string; readonly path?: string },
 ): Notification {
-  const { sequence: _, lane: __, createdMs, open, ...said } = notice;
+  const { sequence: _, lane: __, createdWallMs, open, ...said } = notice;
   const { receiver, incident, number, alerts } = notice;
   const url = config.pageUrl === '' ? '' : `${config.pageUrl}${path ?? pathOf(alerts)}`;
   const canBeTaken = phaseOf(notice.kind) === 'firing' && notice.kind !== 'summary';
@@ -22,8 +22,8 @@ export function notificationOf(
     ackUrl: canBeTaken ? ackUrl(config.pageUrl, linkKey, incident) : '',
   };
   const texts = (of: Content) => ({
-    title: renderTitle(of, config.templates, createdMs),
-    text: renderText(of, config.templates, createdMs),
+    title: renderTitle(of, config.templates, createdWallMs),
+    text: renderText(of, config.templates, createdWallMs),
   });
   return {
     ...content,

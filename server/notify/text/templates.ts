@@ -15,31 +15,31 @@ export interface Templates {
 
 const defaults = { title: `\${summary}`, text: `\${time}\n\${context}\n\${output}\n\${members}` };
 
-/** One line. `atMs` is the time of the notification, in Unix milliseconds. */
-export function renderTitle(content: Content, templates: Templates, atMs: number): string {
-  return render(templates.title ?? defaults.title, content, atMs).replace(/\s+/g, ' ');
+/** One line. `atWallMs` is the time of the notification, in Unix milliseconds. */
+export function renderTitle(content: Content, templates: Templates, atWallMs: number): string {
+  return render(templates.title ?? defaults.title, content, atWallMs).replace(/\s+/g, ' ');
 }
 
-export function renderText(content: Content, templates: Templates, atMs: number): string {
-  return render(templates.text ?? defaults.text, content, atMs);
+export function renderText(content: Content, templates: Templates, atWallMs: number): string {
+  return render(templates.text ?? defaults.text, content, atWallMs);
 }
 
 /** Colors of terminals, and control characters except line breaks and tabs. */
 const controls = /(?![\t\n])\p{Cc}(?:\[[\d;]*[A-Za-z])?/gu;
 
-function render(template: string, content: Content, atMs: number): string {
+function render(template: string, content: Content, atWallMs: number): string {
   const text = fillPlaceholders(template, (name) => {
-    if (!name.startsWith(labelPrefix)) return values[name as NotificationPlaceholder](content, atMs);
+    if (!name.startsWith(labelPrefix)) return values[name as NotificationPlaceholder](content, atWallMs);
     const label = name.slice(labelPrefix.length);
     return common(content, ({ labels }) => ownValue(labels, label) ?? '');
   });
   return text.replace(controls, '').trim();
 }
 
-const values: Readonly<Record<NotificationPlaceholder, (content: Content, atMs: number) => string>> = {
+const values: Readonly<Record<NotificationPlaceholder, (content: Content, atWallMs: number) => string>> = {
   summary: summaryOf,
   time: timeOf,
-  duration: ({ alerts }, atMs) => durationOf(alerts, atMs),
+  duration: ({ alerts }, atWallMs) => durationOf(alerts, atWallMs),
   context: ({ context = '' }) => context,
   output: ({ alerts, total, kind }) =>
     total === 1 && kind !== 'quorum_back' ? (alerts[0]?.output.trim() ?? '') : '',

@@ -39,9 +39,9 @@ export const aclMethods = defineMethods(aclRpc, {
     handle: ({ accessorId }, { context, consensus }) => {
       tokensOf(context);
       const { tokens, policies, roles, index } = consensus.fsm.state.acl;
-      const nowMs = context.clock.wallMs();
-      const isValid = ({ expiresMs }: { expiresMs: number | null }) =>
-        expiresMs === null || expiresMs > nowMs;
+      const nowWallMs = context.clock.wallMs();
+      const isValid = ({ expiresWallMs }: { expiresWallMs: number | null }) =>
+        expiresWallMs === null || expiresWallMs > nowWallMs;
       const wanted = accessorId === undefined ? [...tokens.values()] : [tokens.get(accessorId) ?? []].flat();
       return {
         index,

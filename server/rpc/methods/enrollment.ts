@@ -26,13 +26,13 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     idempotency: 'idempotent',
     handle: async ({ ttlMs, ...draft }, { context, consensus: { raftNode } }) => {
       const { ca } = authorityOf(context);
-      const nowMs = context.clock.wallMs();
-      const token = { ...draft, expiresMs: nowMs + ttlMs };
+      const nowWallMs = context.clock.wallMs();
+      const token = { ...draft, expiresWallMs: nowWallMs + ttlMs };
       await raftNode.propose({ kind: 'joinToken.create', v: 1, token });
       const { addresses } = raftNode.status().membership;
       const servers = [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
       return {
-        token: listed({ ...token, uses: 0, isRevoked: false }, nowMs),
+        token: listed({ ...token, uses: 0, isRevoked: false }, nowWallMs),
         caFingerprint: fingerprintOf(ca),
         servers: servers.slice(0, addressesMax),
       };
@@ -42,12 +42,12 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     access: 'acl:read',
     ...leaderRead,
     handle: (_, { context, consensus }) => {
-      const nowMs = context.clock.wallMs();
+      const nowWallMs = context.clock.wallMs();
       const { joinTokens, enrolledNodes, catalog } = consensus.fsm.state;
       const hosts = new Map([...joinTokens.keys()].map((id) => [id, [] as Hosts]));
       for (const { node, joinTokenId } of enrolledNodes.values())
         hosts.get(joinTokenId)?.push({ node, isInCatalog: catalog.node(node) !== undefined });
-      return { tokens: [...joinTokens].map(([id, row]) => listed(row, nowMs, hosts.get(id))) };
+      return { tokens: [...joinTokens].map(([id, row]) => listed(row, nowWallMs, hosts.get(id))) };
     },
   },
   'joinToken.revoke': {
@@ -123,13 +123,13 @@ function authorityOf({ authority, name }: MethodContext): Authority {
   throw new ExpectedError('BAD_REQUEST', text);
 }
 
-function listed(row: JoinTokenRow, nowMs: number, all: Hosts = []): ListedJoinToken {
+function listed(row: JoinTokenRow, nowWallMs: number, all: Hosts = []): ListedJoinToken {
   const { secretHash, isRevoked: _, ...shown } = row;
   const hosts = all.sort((a, b) => Number(a.isInCatalog) - Number(b.isInCatalog)).slice(0, listedHostsMax);
   return {
     ...shown,
     id: joinTokenId(secretHash),
-    state: joinTokenState(row, nowMs),
+    state: joinTokenState(row, nowWallMs),
     hosts,
     hostCount: all.length,
   };

@@ -121,9 +121,9 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const { cronRuns, catalog } = consensus.fsm.state;
       const access = caller.access();
       const runs = sortedEntries(cronRuns).filter(([name]) => access.allows('node:read', name));
-      const jobs = runs.map(([name, { dueMs, reportedMs }]) => {
+      const jobs = runs.map(([name, { dueWallMs, reportedWallMs }]) => {
         const { status, output } = catalog.check(name, cronCheckId)!;
-        return { name, status, output, dueMs, reportedMs };
+        return { name, status, output, dueWallMs, reportedWallMs };
       });
       return { jobs };
     },

@@ -17,7 +17,7 @@ import { proposeForNode } from './limited-write.ts';
 
 type Delivery = ParamsOf<'journal.deliver'>;
 
-/** See `sentAtMs` of `journal.deliver`. */
+/** See `sentAtWallMs` of `journal.deliver`. */
 const lateMsMax = 500;
 /** Keeps the Raft entries of one host small. An agent splits a larger batch. The largest output of a check has 1 MiB. */
 const deliveryBytesMax = 2 * 1024 * 1024;
@@ -32,14 +32,14 @@ export const journalMethods = defineMethods(journalRpc, {
       const { context } = request;
       const { clock } = context;
       const receivedMs = clock.nowMs();
-      const lateMs = params.sentAtMs === undefined ? 0 : clock.wallMs() - params.sentAtMs;
+      const lateMs = params.sentAtWallMs === undefined ? 0 : clock.wallMs() - params.sentAtWallMs;
       if (Math.abs(lateMs) > lateMsMax) return { revision: 0, lateMs };
       if (dataSize(params.records) > deliveryBytesMax)
         throw new ExpectedError('TOO_LARGE', `journal records have more than ${deliveryBytesMax} bytes`);
       await leaderTasksOf(context).liveness().ensureNode(params.identity);
       const { sizeLimit } = leaderTasksOf(context);
       const current = () => {
-        const { sentAtMs: _, ...body } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
+        const { sentAtWallMs: _, ...body } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
         return { kind: 'journal', v: 1, ...body, limit: sizeLimit } as const;
       };
       const { revision } = await proposeForAgent(request, current, params.records.length);
@@ -108,13 +108,13 @@ async function proposeForAgent<Body extends Extract<CommandBody, { kind: 'journa
 /** The request as the agent would have sent it `waitedMs` later. */
 function afterWait(params: Delivery, waitedMs: number): Delivery {
   if (waitedMs === 0) return params;
-  const { records, sentAtMs } = params;
+  const { records, sentAtWallMs } = params;
   return {
     ...params,
     records: records.map((record) =>
       record.ageMs === undefined ? record : { ...record, ageMs: record.ageMs + waitedMs },
     ),
-    ...(sentAtMs !== undefined && { sentAtMs: sentAtMs + waitedMs }),
+    ...(sentAtWallMs !== undefined && { sentAtWallMs: sentAtWallMs + waitedMs }),
   };
 }
 

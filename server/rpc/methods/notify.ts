@@ -19,7 +19,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
     idempotency: 'read',
     handle: (_, { context, consensus }) => {
       const { notify, events } = consensus.fsm.state;
-      const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atMs - a.atMs);
+      const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
       const running = leaderTasksOf(context).notify.core;
       return {
         configured: running !== null,

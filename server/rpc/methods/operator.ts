@@ -131,9 +131,9 @@ function healthOf(context: MethodContext, consensus: Consensus): RpcCalls['serve
   const servers = entriesOf(consensus).flatMap((entry) => {
     const server = found.get(entry.id);
     if (server === undefined) return [];
-    const { state, healthy, lastContactTicks, lastIndex, stableSinceMs } = server;
+    const { state, healthy, lastContactTicks, lastIndex, stableSinceWallMs } = server;
     const lastContactMs = lastContactTicks < 0 ? -1 : lastContactTicks * consensus.raftNode.tickMs;
-    return [{ ...entry, state, healthy, lastContactMs, lastIndex, stableSinceMs }];
+    return [{ ...entry, state, healthy, lastContactMs, lastIndex, stableSinceWallMs }];
   });
   const voters = servers.filter((server) => server.voter);
   const tolerance = failureTolerance(voters.length, voters.filter((server) => server.healthy).length);

@@ -89,7 +89,7 @@ export async function readProblems(
 ): Promise<ProblemList> {
   const access = caller.access();
   const { state } = consensus.fsm;
-  const now = { elapsedMs: consensus.raftNode.elapsedMs, wallMs: context.clock.wallMs() };
+  const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: context.clock.wallMs() };
   const all = listOpenProblems(state, now);
   const open = all.filter((problem) => problem.ended === null && isWanted(problem));
   const countReadable = (names: NodeSet) =>
@@ -118,7 +118,10 @@ function* openProblems(
   const listed = yield* mapSliced(readable, (problem) =>
     withKeys(withReadableCauses(access, problem), notifications(problem)),
   );
-  return yield* sortSliced(listed, (a, b) => a.severity.localeCompare(b.severity) || b.sinceMs - a.sinceMs);
+  return yield* sortSliced(
+    listed,
+    (a, b) => a.severity.localeCompare(b.severity) || b.sinceWallMs - a.sinceWallMs,
+  );
 }
 
 /** After its first line, the output of a service names nodes and their checks. */

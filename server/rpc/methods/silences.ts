@@ -46,9 +46,9 @@ export const silenceMethods = defineMethods(silenceRpc, {
     access: 'operator:read',
     ...leaderRead,
     handle: (_, { context, consensus }) => {
-      const nowMs = context.clock.wallMs();
+      const nowWallMs = context.clock.wallMs();
       return {
-        silences: [...consensus.fsm.state.silences.values()].map((silence) => statusOf(silence, nowMs)),
+        silences: [...consensus.fsm.state.silences.values()].map((silence) => statusOf(silence, nowWallMs)),
       };
     },
   },

@@ -12,7 +12,7 @@ function start(config: Partial<AclConfig> = {}, tokens: Partial<AclTokens> = {},
   const state = {
     asked: [] as string[],
     failure: null as ErrorCode | null,
-    expiresMs: null as number | null,
+    expiresWallMs: null as number | null,
   };
   const rpc = {
     call: async (_method: string, { secret }: { secret: string }): Promise<ResolvedToken> => {
@@ -23,7 +23,7 @@ function start(config: Partial<AclConfig> = {}, tokens: Partial<AclTokens> = {},
         rules: [{ resource: 'node', name: 'a', isPrefix: false, access: 'read' }],
         rightsKey: 'a',
         defaultPolicy: 'deny',
-        expiresMs: state.expiresMs,
+        expiresWallMs: state.expiresWallMs,
       };
     },
   } as unknown as Rpc;
@@ -61,7 +61,7 @@ test('the rights of a token are asked once in token_ttl, and on a server each ti
 
 test('without a server, the last known rights count, until the token expires', async () => {
   const { clock, state, canRead } = start();
-  state.expiresMs = clock.wallMs() + 60_000;
+  state.expiresWallMs = clock.wallMs() + 60_000;
   await canRead('x');
   state.failure = 'NO_SERVERS';
   await clock.settleFor(40_000);

@@ -10,7 +10,7 @@ const member: Member = {
   tags: { id: 'f00', dc: 'dc1', rc_port: '8300', rc_expect: '3' },
   state: 'alive',
   incarnation: 4,
-  sinceMs: 0,
+  sinceWallMs: 0,
   vsn: [1, 5, 2, 2, 5, 4],
 };
 
@@ -42,7 +42,7 @@ test('the gossip view is empty before gossip starts, and has the members afterwa
     datacenter: 'dc1',
     state: 'alive',
     incarnation: 4,
-    sinceMs: 0,
+    sinceWallMs: 0,
     server: { rpc: { host: '10.0.0.1', port: 8300 }, expect: 3 },
   });
   expect(view.member('nobody')).toBeUndefined();

@@ -56,7 +56,7 @@ test('a change is sent at once, with the old and the new status', () => {
         to: 'critical',
         cause: 'ttl',
         output: 'is critical',
-        observedAtMs: agent.clock.wallMs(),
+        observedAtWallMs: agent.clock.wallMs(),
         omitted: 0,
       },
     },

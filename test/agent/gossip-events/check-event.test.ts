@@ -17,7 +17,7 @@ const event: CheckEvent = {
   to: 'critical',
   cause: 'check',
   output: 'HTTP 503',
-  observedAtMs: Date.UTC(2026, 10, 22, 3, 12),
+  observedAtWallMs: Date.UTC(2026, 10, 22, 3, 12),
   omitted: 3,
 };
 

@@ -103,7 +103,7 @@ test('an observed address is logged once, and the last 16 are kept', () => {
     expect.stringMatching(/^web-2 receives .* from 192\.0\.2\.1:8301, which is not the advertised address/),
   ]);
   expect(messages.observedAddresses()).toEqual([
-    { address: '192.0.2.1:8301', by: 'web-3', atMs: clock.wallMs() },
+    { address: '192.0.2.1:8301', by: 'web-3', atWallMs: clock.wallMs() },
   ]);
   for (let port = 1; port <= 16; port++) observe(`192.0.2.2:${port}`, 'web-2');
   expect(lines).toHaveLength(1);

@@ -19,7 +19,7 @@ const event: CheckEvent = {
   to: 'critical',
   cause: 'check',
   output: 'HTTP 503',
-  observedAtMs: Date.UTC(2026, 0, 1),
+  observedAtWallMs: Date.UTC(2026, 0, 1),
   omitted: 2,
 };
 

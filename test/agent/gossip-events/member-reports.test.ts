@@ -7,7 +7,7 @@ const nowMs = 1_000_000;
 function member(name: string, fields: Partial<Member> = {}): Member {
   const address = { host: '10.0.0.1', port: 8301 };
   const tags = { id: `id-${name}` };
-  return { name, address, tags, state: 'alive', incarnation: 1, sinceMs: 0, vsn: [], ...fields };
+  return { name, address, tags, state: 'alive', incarnation: 1, sinceWallMs: 0, vsn: [], ...fields };
 }
 
 /** A server that queries members which all know `known`. */
@@ -28,7 +28,7 @@ function server(known: readonly Member[], others: readonly string[]) {
 }
 
 test('members report the state of a node and its age', async () => {
-  const { ask } = server([member('web-1', { state: 'failed', sinceMs: nowMs - 7_000 })], ['db-1']);
+  const { ask } = server([member('web-1', { state: 'failed', sinceWallMs: nowMs - 7_000 })], ['db-1']);
   expect(await ask(['web-0', 'web-1'])).toEqual([
     {
       node: 'web-1',
@@ -46,7 +46,7 @@ test('members report the state of a node and its age', async () => {
 test('queries and responses for many nodes with long names fit into the limits of Serf', async () => {
   const names = Array.from({ length: 64 }, (_, n) => `${n}-`.padEnd(63, 'x'));
   const known = names.map((name) =>
-    member(name, { tags: { id: 'f'.repeat(36) }, state: 'leaving', sinceMs: -1e12 }),
+    member(name, { tags: { id: 'f'.repeat(36) }, state: 'leaving', sinceWallMs: -1e12 }),
   );
   const { ask, queries } = server(
     known,

@@ -8,7 +8,7 @@ const nodeId = '2b3907a7-c3a9-4fe3-a3a0-efccd427824d';
 
 function member(tags: Readonly<Record<string, string>>, state: Member['state'] = 'alive'): Member {
   const address = { host: '10.0.0.7', port: 8301 };
-  return { name: 'web-1', address, tags, state, incarnation: 1, sinceMs: 0, vsn: [1, 5, 2, 2, 5, 4] };
+  return { name: 'web-1', address, tags, state, incarnation: 1, sinceWallMs: 0, vsn: [1, 5, 2, 2, 5, 4] };
 }
 
 test('the tags look like those of a Consul client, not of a Consul server', () => {

@@ -38,7 +38,7 @@ function change(kind: MembershipChange['kind'], name: string, port = 8301): Memb
     tags: {},
     state: 'alive' as const,
     incarnation: 1,
-    sinceMs: 0,
+    sinceWallMs: 0,
     vsn: [],
   };
   return { kind, member, evidence: null };

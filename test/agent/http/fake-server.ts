@@ -52,8 +52,8 @@ export class FakeServer implements Rpc {
     changes: 0,
     upMs: 0,
     knownMs: 0,
-    untilMs: 0,
-    statusSinceMs: null,
+    untilWallMs: 0,
+    statusSinceWallMs: null,
     leaderless: [],
     truncated: false,
   };
@@ -65,7 +65,7 @@ export class FakeServer implements Rpc {
 
   apply(body: CommandBody, idempotencyKey: RpcCalls['catalog.write']['params']['idempotencyKey'] = null) {
     const { index, term } = this.#fsm.state;
-    const data = encode({ timeMs: Date.UTC(2026, 10, 22, 3, 12), elapsedMs: 0, idempotencyKey, body });
+    const data = encode({ wallMs: Date.UTC(2026, 10, 22, 3, 12), clusterMs: 0, idempotencyKey, body });
     const { result, events } = this.#fsm.apply({
       index: index + 1,
       term: Math.max(1, term),

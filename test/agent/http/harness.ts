@@ -31,7 +31,7 @@ export function member(name: string, fields: Partial<Member> = {}): Member {
     tags: { role: 'node', dc: 'dc1', id: `id-${name}` },
     state: 'alive',
     incarnation: 1,
-    sinceMs: 0,
+    sinceWallMs: 0,
     vsn: [1, 5, 2, 2, 5, 4],
     ...fields,
   };
@@ -116,7 +116,7 @@ export async function startApi(
       version: '0.1.0',
       server: false,
       nodeMeta: { env: 'test' },
-      startedAtMs: Date.UTC(2026, 10, 22),
+      startedAtWallMs: Date.UTC(2026, 10, 22),
     },
     config: () => ({ ...agentConfig, ...config }) as AgentConfig,
     secrets: () => [],
@@ -131,7 +131,7 @@ export async function startApi(
     local,
     userEvents,
     localEvents,
-    observedAddresses: () => [{ address: '192.0.2.1:8301', by: 'web-2', atMs: Date.UTC(2026, 10, 22) }],
+    observedAddresses: () => [{ address: '192.0.2.1:8301', by: 'web-2', atWallMs: Date.UTC(2026, 10, 22) }],
     checkEventCounts: () => ({ sent: 3, omitted: 1, waiting: 0 }),
     keys: async () => {
       throw new ExpectedError('STOPPING');
@@ -140,10 +140,10 @@ export async function startApi(
     poolStatus: () => ({
       known: [{ nodeId: 'id-s1', name: 's1', address: { host: '127.0.0.1', port: 8300 } }],
       used: null,
-      disconnectedSinceMs: Date.UTC(2026, 10, 22),
+      disconnectedSinceWallMs: Date.UTC(2026, 10, 22),
       lastFailure: 'connection refused',
     }),
-    syncStatus: () => ({ comparedAtMs: null, failures: 2, lastFailure: 'No known Consul servers' }),
+    syncStatus: () => ({ comparedAtWallMs: null, failures: 2, lastFailure: 'No known Consul servers' }),
     saved: async () => {},
     journalLength: () => 7,
     raftStatus: () => null,

@@ -168,7 +168,7 @@ test('only the newest refused records are kept', async () => {
   await host.start();
   for (let revision = 1; revision <= 40; revision++) {
     host.runtime.setAside([
-      { record: { kind: 'check.remove', revision, observedAtMs: 0, check: 'a' }, reason: `${revision}` },
+      { record: { kind: 'check.remove', revision, observedAtWallMs: 0, check: 'a' }, reason: `${revision}` },
     ]);
   }
   await host.clock.settleFor(3_000);
@@ -193,5 +193,5 @@ test('unchanged services and checks are not written again, but the time at which
   const crashedMs = host.clock.wallMs();
   host.disk.crash('all');
   await host.start();
-  expect(host.runtime.lastRanMs).toBeGreaterThanOrEqual(crashedMs - 16_000);
+  expect(host.runtime.lastRanWallMs).toBeGreaterThanOrEqual(crashedMs - 16_000);
 });

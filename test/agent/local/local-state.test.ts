@@ -54,7 +54,7 @@ test('only changes are recorded, with their time', () => {
     status: 'critical',
     output: 'stuck',
     cause: 'check',
-    observedAtMs: 1_000,
+    observedAtWallMs: 1_000,
   });
 });
 
@@ -110,8 +110,8 @@ test('listeners get each status change once, with the old status', () => {
   state.putService(shop);
   state.putCheck(door);
   const changes: string[] = [];
-  const end = state.onStatusChange(({ check, from, to, cause, observedAtMs }) =>
-    changes.push(`${check.serviceId}/${check.id} ${from}→${to} by ${cause} at ${observedAtMs}`),
+  const end = state.onStatusChange(({ check, from, to, cause, observedAtWallMs }) =>
+    changes.push(`${check.serviceId}/${check.id} ${from}→${to} by ${cause} at ${observedAtWallMs}`),
   );
   state.changeStatus('door', 'critical', 'refused', 'check');
   state.changeStatus('door', 'critical', 'refused again', 'check');

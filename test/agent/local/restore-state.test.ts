@@ -13,10 +13,10 @@ const shop: OwnService = {
   ...{ weights: { passing: 1, warning: 1 }, enableTagOverride: false, kind: '' },
 };
 
-type Draft = JournalDraft extends infer D ? (D extends unknown ? Omit<D, 'observedAtMs'> : never) : never;
+type Draft = JournalDraft extends infer D ? (D extends unknown ? Omit<D, 'observedAtWallMs'> : never) : never;
 
 function record(revision: number, draft: Draft): JournalRecord {
-  return { ...draft, revision, observedAtMs: 0 } as JournalRecord;
+  return { ...draft, revision, observedAtWallMs: 0 } as JournalRecord;
 }
 
 function turned(revision: number, id: string, status: 'passing' | 'critical') {

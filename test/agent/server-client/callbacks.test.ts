@@ -19,22 +19,22 @@ function ask(checks: Array<Partial<LocalCheck>>, ids: string[], node = 'web-1', 
   return callbacks.calls!['agent.output']!({ node, checks: ids }, peer as typeof server);
 }
 
-const door = { id: 'door', output: 'open', resultAtMs: 5 };
+const door = { id: 'door', output: 'open', resultAtWallMs: 5 };
 
 test('agent.output returns the newest outputs of the requested checks', async () => {
   const checks = [
     door,
-    { id: 'lamp', output: 'on', resultAtMs: 6 },
-    { id: 'new', output: '', resultAtMs: 0 },
+    { id: 'lamp', output: 'on', resultAtWallMs: 6 },
+    { id: 'new', output: '', resultAtWallMs: 0 },
   ];
   expect(await ask(checks, ['door', 'new', 'nope'])).toEqual({
-    outputs: { door: { output: 'open', atMs: 5 } },
+    outputs: { door: { output: 'open', atWallMs: 5 } },
   });
 });
 
 test('a response has a size limit, and further outputs are left out', async () => {
   const long = 'x'.repeat(600_000);
-  const checks = ['a', 'b', 'c'].map((id) => ({ id, output: long, resultAtMs: 1 }));
+  const checks = ['a', 'b', 'c'].map((id) => ({ id, output: long, resultAtWallMs: 1 }));
   const { outputs } = await ask(checks, ['a', 'b', 'c']);
   expect(Object.keys(outputs)).toEqual(['a']);
 });

@@ -12,7 +12,7 @@ function server(name: string, datacenter: string): Member {
       datacenter,
       server: { port: 8300, expect: 1 },
     }),
-    ...{ state: 'alive', incarnation: 1, sinceMs: 0, vsn: [] },
+    ...{ state: 'alive', incarnation: 1, sinceWallMs: 0, vsn: [] },
   };
 }
 

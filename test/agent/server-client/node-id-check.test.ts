@@ -214,20 +214,20 @@ test('a server starts when enough others have confirmed its node id, and then ke
   await cluster.listen('s2');
   await cluster.until(confirmed);
 
-  const older = { nodeId, node: 's9', address: '', instance: '0', runningMs: 1e9, atMs: 0 };
+  const older = { nodeId, node: 's9', address: '', instance: '0', runningMs: 1e9, atWallMs: 0 };
   expect(server.check.answer(older)).toEqual({ holder: { node: 's1', address: 's1.example' } });
 });
 
 test('a delayed claim of the previous process is not reported as a copy (system seed 251)', async () => {
   const cluster = new Cluster();
   const claim = { nodeId, node: 'web', address: 'old', instance: 'previous', runningMs: 5_000 };
-  const atMs = cluster.clock.wallMs();
+  const atWallMs = cluster.clock.wallMs();
   await cluster.clock.settleFor(1_000);
   const restarted = cluster.start('web');
   await cluster.clock.settleFor(10_000);
-  restarted.check.answer({ ...claim, atMs });
+  restarted.check.answer({ ...claim, atWallMs });
   expect(restarted.copies).toEqual([]);
-  restarted.check.answer({ ...claim, instance: 'copy', atMs: cluster.clock.wallMs() });
+  restarted.check.answer({ ...claim, instance: 'copy', atWallMs: cluster.clock.wallMs() });
   expect(restarted.copies).toHaveLength(1);
 });
 

@@ -42,7 +42,7 @@ function changeOf(
 ): MembershipChange {
   const state = kind === 'failed' ? ('failed' as const) : ('alive' as const);
   const member = { name, address: { host: '10.0.0.1', port: 8301 }, tags: { id }, state };
-  return { kind, member: { ...member, incarnation: 1, sinceMs: 0, vsn: [] }, evidence };
+  return { kind, member: { ...member, incarnation: 1, sinceWallMs: 0, vsn: [] }, evidence };
 }
 
 test('an absence without a leader is kept until a leader has accepted it, with its age', async () => {

@@ -31,7 +31,7 @@ test.each<[string, Partial<LastRun>, string[]]>([
     clock,
     rpc: { call } as unknown as Rpc,
     stored: { read: () => ({ ...identity, savedMs: 0, exit: null, unsent: [], ...last }), write: () => {} },
-    lastRanMs: nowMs - 60_000,
+    lastRanWallMs: nowMs - 60_000,
     runningMs: 0,
   });
   await clock.settleFor(60_000);

@@ -37,7 +37,7 @@ test('the pool uses one server', async () => {
   expect(new Set(servers.calls.map(({ server }) => server)).size).toBe(1);
   expect(pool.status()).toMatchObject({
     used: { name: servers.calls[0]!.server },
-    disconnectedSinceMs: null,
+    disconnectedSinceWallMs: null,
   });
 });
 
@@ -94,7 +94,7 @@ test('without a server, calls fail with NO_SERVERS at once, and the status has t
   pool.start();
   await clock.settleFor(90_000);
   expect(await fails(pool.call('status', {}))).toBe('NO_SERVERS');
-  expect(pool.status()).toMatchObject({ used: null, disconnectedSinceMs: clock.wallMs() - 90_000 });
+  expect(pool.status()).toMatchObject({ used: null, disconnectedSinceWallMs: clock.wallMs() - 90_000 });
 });
 
 test('unreachable servers are tried in rounds, and calls between two rounds fail at once', async () => {

@@ -87,7 +87,7 @@ class Harness {
       this.records.push({
         kind: 'check.status',
         revision: this.lastRevision,
-        observedAtMs: 0,
+        observedAtWallMs: 0,
         check: 'web',
         status: 'critical',
         output: '',
@@ -236,7 +236,7 @@ test('services and checks are not sent when the digests are equal', async () => 
   await harness.clock.settleFor(10 * compareIntervalMs);
   expect(harness.compared.length).toBeGreaterThanOrEqual(5);
   expect(harness.sent).toEqual([]);
-  expect(harness.sync.status().comparedAtMs).toBeGreaterThan(0);
+  expect(harness.sync.status().comparedAtWallMs).toBeGreaterThan(0);
 });
 
 test('a record that is added during a comparison is sent before the full comparison', async () => {

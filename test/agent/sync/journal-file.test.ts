@@ -10,11 +10,11 @@ import {
 import type { LogRecord } from '../../../proto/store/record.ts';
 
 function entry(revision: number): LogRecord {
-  return encodeEntry({ kind: 'check.remove', revision, observedAtMs: 1000, check: 'http' });
+  return encodeEntry({ kind: 'check.remove', revision, observedAtWallMs: 1000, check: 'http' });
 }
 
 function lost(revision: number, count: number): DroppedRecords {
-  return { kind: 'lost', revision, count, observedAtMs: 2000, sinceMs: 1000 };
+  return { kind: 'lost', revision, count, observedAtWallMs: 2000, sinceWallMs: 1000 };
 }
 
 function stateOf(...records: LogRecord[]): JournalState {

@@ -18,14 +18,21 @@ function open(disk: SimDisk | MemoryDisk, options: JournalOptions = {}): Promise
   return Journal.open(ports, folder, { segmentBytes: 4096, ...options });
 }
 
-function draft(output: string, observedAtMs = 1000): JournalDraft {
-  return { kind: 'check.status', observedAtMs, check: 'http', status: 'critical', output, cause: 'check' };
+function draft(output: string, observedAtWallMs = 1000): JournalDraft {
+  return {
+    kind: 'check.status',
+    observedAtWallMs,
+    check: 'http',
+    status: 'critical',
+    output,
+    cause: 'check',
+  };
 }
 
 /** Revision and output, or the number of lost records. */
 function show(records: readonly JournalRecord[]): string[] {
   return records.map((record) => {
-    if (record.kind === 'lost') return `${record.revision} lost ${record.count} since ${record.sinceMs}`;
+    if (record.kind === 'lost') return `${record.revision} lost ${record.count} since ${record.sinceWallMs}`;
     return `${record.revision} ${record.kind === 'check.status' ? record.output : record.kind}`;
   });
 }
@@ -140,7 +147,7 @@ describe('a full journal', () => {
     expect(disk.bytes()).toBeLessThan(3 * 4096);
     const again = await open(disk, { recordsMax: 10 });
     const lost = again.pending(1)[0] as Extract<JournalRecord, { kind: 'lost' }>;
-    expect(lost).toMatchObject({ kind: 'lost', count: lost.revision, sinceMs: 1000 });
+    expect(lost).toMatchObject({ kind: 'lost', count: lost.revision, sinceWallMs: 1000 });
     expect(again.pending(100).at(-1)).toMatchObject({ revision: 200 });
     again.acknowledge(lost.revision);
     expect(again.pending(1)[0]).toMatchObject({ revision: lost.revision + 1, kind: 'check.status' });

@@ -122,7 +122,7 @@ export class Fleet {
 
   #setState(node: string, state: Member['state']): void {
     const member = this.#members.get(node);
-    if (member !== undefined) this.#announce({ ...member, state, sinceMs: Date.now() });
+    if (member !== undefined) this.#announce({ ...member, state, sinceWallMs: Date.now() });
   }
 
   #announce(member: Member): void {

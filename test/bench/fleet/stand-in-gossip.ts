@@ -46,7 +46,7 @@ export class StandInGossip {
       tags,
       state: 'alive',
       incarnation,
-      sinceMs: Date.now(),
+      sinceWallMs: Date.now(),
       vsn: [1, 5, 2, 2, 5, 4],
     };
     this.update(self);

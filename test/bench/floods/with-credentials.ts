@@ -54,7 +54,7 @@ function deliveries(count: number, recordOf: (serial: number) => object): Flood 
         const records = Array.from({ length: count }, (_, at) => ({
           ...recordOf(serial + at),
           revision: at + 1,
-          observedAtMs: Date.now(),
+          observedAtWallMs: Date.now(),
         })) as JournalRecord[];
         await rpc
           .call('journal.deliver', { identity, journalId: `flood-${serial}`, records })

@@ -26,7 +26,7 @@ const facts = {
     const entry = tree[path];
     if (entry === undefined) throw Object.assign(new Error('gone'), { code: 'ENOENT' });
     if (typeof entry === 'string') return facts.file(entry);
-    return { path, mode: entry, uid: 0, isFile: !folders.has(path), modifiedMs: 0 };
+    return { path, mode: entry, uid: 0, isFile: !folders.has(path), modifiedWallMs: 0 };
   },
   sha256: async (path: string) => (path === '/opt/check' ? 'aa' : 'bb').repeat(32),
 };

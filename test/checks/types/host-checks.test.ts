@@ -82,7 +82,7 @@ test.each([
 
 test('file_age: a file is as old as its last change', async () => {
   const clock = new VirtualClock();
-  const file = { path: '/x', mode: 0o644, uid: 0, isFile: true, modifiedMs: wallStartMs - 3_600_000 };
+  const file = { path: '/x', mode: 0o644, uid: 0, isFile: true, modifiedWallMs: wallStartMs - 3_600_000 };
   const run = (keys: object) =>
     fileAgeCheck({ file: async () => file }, clock).run(spec({ file_age: '/x', ...keys }), context());
   expect(await run({ critical: '2h' })).toMatchObject({
@@ -104,8 +104,8 @@ test.each([
   ['1h0m0s', 'warning', 'dated 1h0m0s in the future'],
   ['48h0m0s', 'critical', 'dated 48h0m0s in the future'],
 ])('file_age: a file from %s in the future is %s', async (ahead, status, text) => {
-  const modifiedMs = wallStartMs + Number.parseInt(ahead, 10) * (ahead.includes('h') ? 3_600_000 : 1_000);
-  const facts = { file: async () => ({ path: '/x', mode: 0o644, uid: 0, isFile: true, modifiedMs }) };
+  const modifiedWallMs = wallStartMs + Number.parseInt(ahead, 10) * (ahead.includes('h') ? 3_600_000 : 1_000);
+  const facts = { file: async () => ({ path: '/x', mode: 0o644, uid: 0, isFile: true, modifiedWallMs }) };
   const run = fileAgeCheck(facts, new VirtualClock()).run(
     spec({ file_age: '/x', critical: '24h' }),
     context(),

@@ -14,7 +14,7 @@ const response: HttpResponse = {
   statusText: 'OK',
   headers: { 'content-type': 'application/json; charset=utf-8' },
   body: Buffer.from('{"status":"green","queue":[{"depth":7}],"ready":true,"none":null}'),
-  certificate: { subject: 'x', validToMs: 10 * day },
+  certificate: { subject: 'x', validToWallMs: 10 * day },
 };
 
 /** Failures as `status: text`. */

@@ -28,7 +28,7 @@ const links: Readonly<Record<string, string>> = {
 };
 
 async function file(path: string): Promise<FileFacts> {
-  return { path: links[path] ?? path, mode: 0o755, uid: 0, isFile: true, modifiedMs: 0 };
+  return { path: links[path] ?? path, mode: 0o755, uid: 0, isFile: true, modifiedWallMs: 0 };
 }
 
 async function resultOf(processes: readonly RunningProcess[], keys: object) {

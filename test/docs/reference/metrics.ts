@@ -28,7 +28,7 @@ function metricTable(metrics: readonly Metric[]): string {
 
 /** The metrics of an agent that has one of everything. Only names and labels are meaningful. */
 export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metric[] }> {
-  const check = { id: 'disk', status: 'critical', changedAtMs: 1, durationMs: 1 };
+  const check = { id: 'disk', status: 'critical', changedAtWallMs: 1, durationMs: 1 };
   const answers: Readonly<Record<string, unknown>> = {
     status: { firstOffset: 1, lastOffset: 1 },
     'cursor.list': { cursors: [{}] },
@@ -38,7 +38,7 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
     'notify.status': { configured: true, lag: 0, receivers: [{}] },
   };
   const context = {
-    facts: { startedAtMs: 0 },
+    facts: { startedAtWallMs: 0 },
     local: { checks: () => [check], measured: () => [{ metrics: [{}] }] },
     membership: { members: () => [], stats: async () => ({}) },
     refusedConnections: () => ({}),

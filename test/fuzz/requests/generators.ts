@@ -85,14 +85,14 @@ function journal(w: World): Request {
     },
     { kind: 'check.remove', check: checkId(w) },
     { kind: 'service.remove', service: id },
-    { kind: 'lost', count: 1, sinceMs: w.wallMs },
+    { kind: 'lost', count: 1, sinceWallMs: w.wallMs },
     { kind: 'event', event: 'agent.stalled', output: '', evidence: { StallMs: 1 } },
   ].filter((_, at) => w.random.chance(at < 3 ? 0.6 : 0.15));
   const last = w.state.catalog.node(node)?.revision ?? 0;
   const records = drafts.map((draft, at) => ({
     ...draft,
     revision: last + at + 1,
-    observedAtMs: w.wallMs,
+    observedAtWallMs: w.wallMs,
     ageMs: 0,
   }));
   return request('journal.deliver', { identity: identity(node), journalId: 'j', records });
@@ -129,7 +129,7 @@ const exit = (kind: string) => (w: World) => {
     node,
     life,
     cause: w.random.pick(['leave', 'operator']),
-    observedMs: w.wallMs,
+    observedWallMs: w.wallMs,
   });
 };
 
@@ -163,7 +163,7 @@ const silence = (w: World) => ({
     id: uuid(w),
     by: 'ada',
     reason: 'work',
-    startMs: w.random.pick([null, w.wallMs]),
+    startWallMs: w.random.pick([null, w.wallMs]),
     durationMs: 600_000,
   },
   match: {
@@ -173,7 +173,9 @@ const silence = (w: World) => ({
     tag: '',
     labels: w.random.pick([{ team: 'sh*' }, { tier: '*b' }]),
   },
-  recurring: w.random.chance(0.1) ? { cron: '*/5 * * * *', timezone: 'UTC', endMs: w.wallMs + 1e7 } : null,
+  recurring: w.random.chance(0.1)
+    ? { cron: '*/5 * * * *', timezone: 'UTC', endWallMs: w.wallMs + 1e7 }
+    : null,
 });
 
 function apply(w: World): Request {

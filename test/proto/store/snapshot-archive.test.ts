@@ -11,7 +11,7 @@ const header: SnapshotHeader = {
   logId: 'log',
   firstOffset: 1,
   lastOffset: 9,
-  timeMs: 0,
+  wallMs: 0,
   clusterId: 'c',
   nodeId: 'a',
 };

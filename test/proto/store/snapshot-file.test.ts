@@ -10,7 +10,7 @@ const header: SnapshotHeader = {
   logId: 'log',
   firstOffset: 1,
   lastOffset: 9,
-  timeMs: 1000,
+  wallMs: 1000,
   clusterId: 'c',
   nodeId: 'a',
 };

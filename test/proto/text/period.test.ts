@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { Calendar } from '../../../proto/text/period.ts';
 
-const nowMs = Date.parse('2027-01-01T00:30:00Z');
-const iso = (timeMs: number | null) =>
-  timeMs === null ? null : new Date(timeMs).toISOString().replace(':00.000', '');
+const nowWallMs = Date.parse('2027-01-01T00:30:00Z');
+const iso = (wallMs: number | null) =>
+  wallMs === null ? null : new Date(wallMs).toISOString().replace(':00.000', '');
 
 test.each([
   ['Europe/Berlin', '2026-10', ['2026-09-30T22:00Z', '2026-10-31T23:00Z']],
@@ -12,7 +12,7 @@ test.each([
   ['UTC', 'last', ['2026-12-01T00:00Z', '2027-01-01T00:00Z']],
   ['America/New_York', 'last', ['2026-11-01T04:00Z', '2026-12-01T05:00Z']],
 ])('in %s, the month %s is %j', (zone, month, borders) => {
-  expect(new Calendar(zone).month(month, nowMs)!.map(iso)).toEqual(borders);
+  expect(new Calendar(zone).month(month, nowWallMs)!.map(iso)).toEqual(borders);
 });
 
 test.each([
@@ -23,8 +23,8 @@ test.each([
   ['America/Santiago', '2024-04-05', [24, 25, 24]],
 ])('in %s, the days from %s have %j hours', (zone, first, hours) => {
   const calendar = new Calendar(zone);
-  const sinceMs = calendar.parse(first, nowMs)!;
-  const starts = calendar.dayStarts(sinceMs, sinceMs + 80 * 3_600_000);
+  const sinceWallMs = calendar.parse(first, nowWallMs)!;
+  const starts = calendar.dayStarts(sinceWallMs, sinceWallMs + 80 * 3_600_000);
   expect(starts.slice(1).map((startMs, at) => (startMs - starts[at]!) / 3_600_000)).toEqual(hours);
 });
 
@@ -39,5 +39,5 @@ test.each([
   ['0d', null],
   ['30', null],
 ])('in Berlin, %s is %s', (text, time) => {
-  expect(iso(new Calendar('Europe/Berlin').parse(text, nowMs))).toBe(time);
+  expect(iso(new Calendar('Europe/Berlin').parse(text, nowWallMs))).toBe(time);
 });

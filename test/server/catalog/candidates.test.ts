@@ -301,10 +301,10 @@ test('a filter with more conditions than use an index still finds all rows', () 
 test('a selection pauses between slow rows, and ends when it has used too much CPU time', () => {
   const query = { of: 'checks', select: { filter: 'Name != x', pending: 'critical' } } as const;
   const model = fourNodes(false);
-  let timeMs = 0;
+  let wallMs = 0;
   expect(
-    [...selectedRows(catalogRead, query, beforeSelection(model, query).rows, { nowMs: () => ++timeMs })]
+    [...selectedRows(catalogRead, query, beforeSelection(model, query).rows, { nowMs: () => ++wallMs })]
       .length,
   ).toBeGreaterThanOrEqual(4);
-  expect(() => ask(model, query, fullAccess, () => 2_000 * ++timeMs)).toThrow('more than 10 s of computing');
+  expect(() => ask(model, query, fullAccess, () => 2_000 * ++wallMs)).toThrow('more than 10 s of computing');
 });

@@ -18,13 +18,13 @@ function twoHosts(): FsmHarness {
   for (const node of ['web-2', 'web-1']) {
     harness.alive(node);
     harness.journal(node, [
-      { kind: 'service.put', revision: 1, observedAtMs: startMs, service: serviceOf('shop') },
+      { kind: 'service.put', revision: 1, observedAtWallMs: startMs, service: serviceOf('shop') },
       put(2, checkOf('shop-http', { serviceId: 'shop' })),
       put(3, checkOf('disk')),
     ]);
   }
   harness.journal('web-1', [
-    { kind: 'service.put', revision: 4, observedAtMs: startMs, service: serviceOf('blog') },
+    { kind: 'service.put', revision: 4, observedAtWallMs: startMs, service: serviceOf('blog') },
     put(5, checkOf('blog-http', { serviceId: 'blog', status: 'critical' })),
   ]);
   return harness;
@@ -88,7 +88,7 @@ test('names ignore case if no row has the exact name', () => {
 test('an address selects the nodes and services that have it', () => {
   const story = twoHosts();
   const service = serviceOf('cache', { address: '203.0.113.1' });
-  story.journal('web-2', [{ kind: 'service.put', revision: 4, observedAtMs: startMs, service }]);
+  story.journal('web-2', [{ kind: 'service.put', revision: 4, observedAtWallMs: startMs, service }]);
   expect(ask(story, { of: 'address', address: '10.0.0.1' }).nodes).toEqual(['web-1', 'web-2']);
   expect(ask(story, { of: 'address', address: '203.0.113.1' })).toMatchObject({
     nodes: [],

@@ -155,7 +155,7 @@ test('a proposal is refused for a long name, keeps a shortened output, and store
 test('a status for a check without an id is refused, because no snapshot with its row could be restored', () => {
   const isValid = (check: string) =>
     journalRecord.safeParse({
-      ...{ kind: 'check.status', revision: 1, observedAtMs: 0 },
+      ...{ kind: 'check.status', revision: 1, observedAtWallMs: 0 },
       ...{ check, status: 'critical', output: '', cause: 'check' },
     }).success;
   expect([isValid('disk'), isValid('')]).toEqual([true, false]);

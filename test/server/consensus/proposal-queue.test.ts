@@ -13,7 +13,7 @@ function entryAt(index: number, term: number) {
   return { index, term, kind: 'command' as const, data: new Uint8Array() };
 }
 
-const command: Command = { body, idempotencyKey: null, timeMs: 0, elapsedMs: 0 };
+const command: Command = { body, idempotencyKey: null, wallMs: 0, clusterMs: 0 };
 
 /** Records how each proposal ends. */
 class Bench {

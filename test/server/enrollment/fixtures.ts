@@ -20,7 +20,7 @@ export function joinTokenOf(secret: string, fields: Partial<JoinTokenDraft> = {}
     secretHash: hashSecret(secret),
     role: 'client',
     description: '',
-    expiresMs: 2 ** 50,
+    expiresWallMs: 2 ** 50,
     usesMax: null,
     ...fields,
   };

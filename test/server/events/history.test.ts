@@ -15,15 +15,15 @@ function historyOf(
   const ports = { source: logOf(harness, first), clock, state: () => harness.fsm.state };
   const history = new History({
     ...ports,
-    now: () => ({ wallMs: ports.clock.wallMs(), elapsedMs: harness.elapsedMs, leaderlessSinceMs: null }),
+    now: () => ({ wallMs: ports.clock.wallMs(), clusterMs: harness.clusterMs, leaderlessSinceWallMs: null }),
   });
-  return (query) => history.read({ node: 'web-1', check: '', sinceMs: 0, ...query });
+  return (query) => history.read({ node: 'web-1', check: '', sinceWallMs: 0, ...query });
 }
 
 function flapping(): FsmHarness {
   const harness = new FsmHarness();
   harness.alive('web-1');
-  harness.timeMs = startMs + 2_000;
+  harness.wallMs = startMs + 2_000;
   harness.journal(
     'web-1',
     [put(1_000, checkOf('http')), put(2_000, checkOf('disk')), turned(3_000, 'http', 'critical')].map(
@@ -32,17 +32,17 @@ function flapping(): FsmHarness {
   );
   harness.failed('web-1');
   harness.alive('web-1');
-  harness.timeMs = startMs + 8_000;
+  harness.wallMs = startMs + 8_000;
   harness.journal('web-1', [{ ...turned(9_000, 'http', 'passing'), revision: 4 }]);
   return harness;
 }
 
 test("history of a check has the agent's times and no other checks", async () => {
   const answer = await historyOf(flapping())({ check: 'http' });
-  const seen = answer.spans.map(({ status, fromMs, toMs }) => [
+  const seen = answer.spans.map(({ status, fromWallMs, toWallMs }) => [
     status,
-    fromMs - startMs,
-    toMs && toMs - startMs,
+    fromWallMs - startMs,
+    toWallMs && toWallMs - startMs,
   ]);
   expect(seen).toEqual([
     ['passing', 1_000, 3_000],
@@ -52,12 +52,17 @@ test("history of a check has the agent's times and no other checks", async () =>
     ['passing', 9_000, null],
   ]);
   expect(answer.spans[1]).toMatchObject({ output: 'run 3000', offset: 4 });
-  expect(answer).toMatchObject({ truncated: false, changes: 3, statusSinceMs: startMs + 9_000, offset: 7 });
+  expect(answer).toMatchObject({
+    truncated: false,
+    changes: 3,
+    statusSinceWallMs: startMs + 9_000,
+    offset: 7,
+  });
 });
 
 test('the uptime is computed up to now', async () => {
-  const { upMs, knownMs, untilMs } = await historyOf(flapping())({ check: 'http' });
-  expect(untilMs - startMs).toBe(3_600_000);
+  const { upMs, knownMs, untilWallMs } = await historyOf(flapping())({ check: 'http' });
+  expect(untilWallMs - startMs).toBe(3_600_000);
   expect(knownMs).toBe(3_600_000 - 2_000);
   expect(upMs).toBe(knownMs - 5_000);
 });
@@ -65,12 +70,14 @@ test('the uptime is computed up to now', async () => {
 test("history of a node has the leader's times", async () => {
   const { spans } = await historyOf(flapping())({});
   expect(spans.map((span) => span.status)).toEqual(['alive', 'failed', 'alive']);
-  expect(spans[1]!.toMs! - spans[1]!.fromMs).toBe(1_000);
+  expect(spans[1]!.toWallMs! - spans[1]!.fromWallMs).toBe(1_000);
 });
 
 test('a span that began before the requested time is included', async () => {
-  const answer = await historyOf(flapping())({ check: 'http', sinceMs: startMs + 5_000 });
-  expect(answer.spans.map(({ status, fromMs, offset }) => [status, fromMs - startMs, offset])).toEqual([
+  const answer = await historyOf(flapping())({ check: 'http', sinceWallMs: startMs + 5_000 });
+  expect(
+    answer.spans.map(({ status, fromWallMs, offset }) => [status, fromWallMs - startMs, offset]),
+  ).toEqual([
     ['critical', 5_000, 4],
     ['passing', 9_000, 7],
   ]);
@@ -79,10 +86,12 @@ test('a span that began before the requested time is included', async () => {
 });
 
 test('the time of the last change is returned also when it is older than the query', async () => {
-  const sinceMs = startMs + 100_000;
-  const answer = await historyOf(flapping())({ check: 'http', sinceMs });
-  expect(answer.spans).toMatchObject([{ status: 'passing', fromMs: sinceMs, toMs: null, offset: 7 }]);
-  expect(answer).toMatchObject({ changes: 0, statusSinceMs: startMs + 9_000 });
+  const sinceWallMs = startMs + 100_000;
+  const answer = await historyOf(flapping())({ check: 'http', sinceWallMs });
+  expect(answer.spans).toMatchObject([
+    { status: 'passing', fromWallMs: sinceWallMs, toWallMs: null, offset: 7 },
+  ]);
+  expect(answer).toMatchObject({ changes: 0, statusSinceWallMs: startMs + 9_000 });
 });
 
 test.each([
@@ -93,13 +102,13 @@ test.each([
   harness.alive('web-1');
   const record = (revision: number, agoMs: number) => ({
     ...turned(revision, 'http', revision === 2 ? 'critical' : 'passing'),
-    observedAtMs: harness.timeMs + offMs - agoMs,
+    observedAtWallMs: harness.wallMs + offMs - agoMs,
     ageMs: agoMs,
   });
-  harness.timeMs = startMs + 600_000;
+  harness.wallMs = startMs + 600_000;
   // The agent could not reach a server for five minutes.
   harness.journal('web-1', [{ ...put(1, checkOf('http')), ageMs: 599_000 }, record(2, 300_000)]);
-  harness.timeMs = startMs + 1_200_000;
+  harness.wallMs = startMs + 1_200_000;
   harness.journal('web-1', [record(3, 0)]);
   const answer = await historyOf(harness)({ check: 'http' });
   expect(answer.knownMs - answer.upMs).toBe(900_000);
@@ -108,9 +117,9 @@ test.each([
 test('after a trim the status before the next change is known', async () => {
   const harness = flapping();
   const firstKept = harness.events[4]!;
-  const answer = await historyOf(harness, firstKept.Offset)({ check: 'http', sinceMs: startMs });
+  const answer = await historyOf(harness, firstKept.Offset)({ check: 'http', sinceWallMs: startMs });
   expect(answer.spans.map((span) => span.status)).toEqual(['unknown', 'critical', 'passing']);
-  expect(answer.spans[0]).toMatchObject({ fromMs: Date.parse(firstKept.Time), offset: 0 });
+  expect(answer.spans[0]).toMatchObject({ fromWallMs: Date.parse(firstKept.Time), offset: 0 });
   expect(answer.truncated).toBe(true);
 });
 
@@ -118,35 +127,35 @@ test('when the last change was trimmed, the catalog has the status', async () =>
   const harness = flapping();
   const answer = await historyOf(harness, harness.events.length + 1)({ check: 'disk' });
   const { lastChange } = harness.fsm.state.catalog.check('web-1', 'disk')!;
-  const fromMs = Date.parse(lastChange);
-  expect(answer.spans).toMatchObject([{ status: 'passing', fromMs, toMs: null, offset: 0 }]);
-  expect(answer.statusSinceMs).toBe(fromMs);
+  const fromWallMs = Date.parse(lastChange);
+  expect(answer.spans).toMatchObject([{ status: 'passing', fromWallMs, toWallMs: null, offset: 0 }]);
+  expect(answer.statusSinceWallMs).toBe(fromWallMs);
 });
 
 test('removing a service ends the history of its checks', async () => {
   const harness = new FsmHarness();
   harness.alive('web-1');
-  const shop = { kind: 'service.put', observedAtMs: startMs, service: serviceOf('shop') } as const;
+  const shop = { kind: 'service.put', observedAtWallMs: startMs, service: serviceOf('shop') } as const;
   const check = put(1, checkOf('http', { serviceId: 'shop' }));
-  harness.timeMs = startMs + 60_000;
+  harness.wallMs = startMs + 60_000;
   harness.journal('web-1', [
     { ...shop, revision: 1 },
     { ...check, revision: 2 },
-    { kind: 'service.remove', revision: 3, observedAtMs: startMs + 60_000, service: 'shop' },
+    { kind: 'service.remove', revision: 3, observedAtWallMs: startMs + 60_000, service: 'shop' },
   ]);
   const gone = await historyOf(harness)({ check: 'http' });
-  expect(gone.spans.map(({ status, fromMs }) => [status, fromMs - startMs])).toEqual([
+  expect(gone.spans.map(({ status, fromWallMs }) => [status, fromWallMs - startMs])).toEqual([
     ['passing', 1],
     ['', 60_000],
   ]);
   expect(gone.knownMs).toBe(60_000 - 1);
-  harness.timeMs = startMs + 90_000;
+  harness.wallMs = startMs + 90_000;
   harness.journal('web-1', [
     { ...shop, revision: 4 },
-    { ...check, revision: 5, observedAtMs: startMs + 90_000 },
+    { ...check, revision: 5, observedAtWallMs: startMs + 90_000 },
   ]);
   const back = await historyOf(harness)({ check: 'http' });
-  expect(back.spans.map(({ status, fromMs }) => [status, fromMs - startMs])).toEqual([
+  expect(back.spans.map(({ status, fromWallMs }) => [status, fromWallMs - startMs])).toEqual([
     ['passing', 1],
     ['', 60_000],
     ['passing', 90_000],
@@ -161,12 +170,12 @@ test('a status from a restored snapshot begins at the restore', async () => {
   state.events.gaps = [gap];
   state.catalog.putCheck({ ...state.catalog.check('web-1', 'http')!, status: 'warning' });
   const answer = await historyOf(harness)({ check: 'http' });
-  expect(answer.spans.at(-1)).toMatchObject({ status: 'warning', fromMs: restoredMs, toMs: null });
-  expect(answer.statusSinceMs).toBe(restoredMs);
-  const sinceMs = restoredMs + 1;
-  const later = await historyOf(harness)({ check: 'http', sinceMs });
-  expect(later.spans).toMatchObject([{ status: 'warning', fromMs: sinceMs }]);
-  expect((await historyOf(harness)({ check: 'disk' })).spans.at(-1)!.fromMs).toBeLessThan(restoredMs);
+  expect(answer.spans.at(-1)).toMatchObject({ status: 'warning', fromWallMs: restoredMs, toWallMs: null });
+  expect(answer.statusSinceWallMs).toBe(restoredMs);
+  const sinceWallMs = restoredMs + 1;
+  const later = await historyOf(harness)({ check: 'http', sinceWallMs });
+  expect(later.spans).toMatchObject([{ status: 'warning', fromWallMs: sinceWallMs }]);
+  expect((await historyOf(harness)({ check: 'disk' })).spans.at(-1)!.fromWallMs).toBeLessThan(restoredMs);
 });
 
 test('the checks of a node that left are gone', async () => {
@@ -174,48 +183,48 @@ test('the checks of a node that left are gone', async () => {
   harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 2, cause: 'leave' });
   expect((await historyOf(harness)({ check: 'http' })).spans.at(-1)).toMatchObject({
     status: '',
-    toMs: null,
+    toWallMs: null,
   });
 });
 
 test('an unknown node has no history', async () => {
   const answer = await historyOf(flapping())({ node: 'nobody' });
-  expect(answer).toMatchObject({ spans: [], changes: 0, knownMs: 0, statusSinceMs: null });
+  expect(answer).toMatchObject({ spans: [], changes: 0, knownMs: 0, statusSinceWallMs: null });
 });
 
 test('a late absence counts at its own time, and periods without a leader are listed', async () => {
   const harness = new FsmHarness();
   harness.alive('web-1');
   const failedMs = startMs + 20_000;
-  const returnedMs = startMs + 50_000;
-  harness.timeMs = startMs + 60_000;
+  const returnedWallMs = startMs + 50_000;
+  harness.wallMs = startMs + 60_000;
   const server = { node: 's1', nodeId: 'id-s1' };
-  const leaderlessSinceMs = startMs + 10_000;
-  harness.commit({ kind: 'leader.elected', v: 1, ...server, term: 2, leaderlessSinceMs });
+  const leaderlessSinceWallMs = startMs + 10_000;
+  harness.commit({ kind: 'leader.elected', v: 1, ...server, term: 2, leaderlessSinceWallMs });
   const absence = {
     node: 'web-1',
     nodeId: 'id-web-1',
     state: 'failed' as const,
-    goneMs: failedMs,
-    returnedMs,
+    goneWallMs: failedMs,
+    returnedWallMs,
     evidence: null,
   };
   harness.commit({ kind: 'node.absence', v: 1, ...absence });
-  harness.commit({ kind: 'leader.elected', v: 1, ...server, term: 3, leaderlessSinceMs: harness.timeMs });
+  harness.commit({ kind: 'leader.elected', v: 1, ...server, term: 3, leaderlessSinceWallMs: harness.wallMs });
   const answer = await historyOf(harness)({});
-  expect(answer.spans.map(({ status, fromMs }) => [status, fromMs]).slice(1)).toEqual([
+  expect(answer.spans.map(({ status, fromWallMs }) => [status, fromWallMs]).slice(1)).toEqual([
     ['failed', failedMs],
-    ['alive', returnedMs],
+    ['alive', returnedWallMs],
   ]);
   expect(answer.knownMs - answer.upMs).toBe(30_000);
-  expect(answer.leaderless).toEqual([{ fromMs: leaderlessSinceMs, toMs: startMs + 61_000 }]);
+  expect(answer.leaderless).toEqual([{ fromWallMs: leaderlessSinceWallMs, toWallMs: startMs + 61_000 }]);
 });
 
 test('an event from a leader whose clock was ahead does not hide later failures', async () => {
   const harness = new FsmHarness();
-  harness.timeMs = startMs + 40 * 86_400_000;
+  harness.wallMs = startMs + 40 * 86_400_000;
   harness.alive('web-1');
-  harness.timeMs = startMs + 1_799_000;
+  harness.wallMs = startMs + 1_799_000;
   harness.failed('web-1');
   const { upMs, knownMs } = await historyOf(harness)({});
   expect(knownMs - upMs).toBe(1_800_000);
@@ -225,24 +234,24 @@ test('an event from a clock that was ahead hides no failure after its time has p
   const harness = new FsmHarness();
   const hourMs = 3_600_000;
   // Three hours ahead.
-  harness.timeMs = startMs - 7 * hourMs;
+  harness.wallMs = startMs - 7 * hourMs;
   harness.alive('web-1');
-  Object.assign(harness, { timeMs: startMs - 9 * hourMs, elapsedMs: hourMs });
+  Object.assign(harness, { wallMs: startMs - 9 * hourMs, clusterMs: hourMs });
   harness.failed('web-1');
-  Object.assign(harness, { timeMs: startMs - 8 * hourMs, elapsedMs: 2 * hourMs });
+  Object.assign(harness, { wallMs: startMs - 8 * hourMs, clusterMs: 2 * hourMs });
   harness.alive('web-1');
-  harness.elapsedMs = 11 * hourMs;
+  harness.clusterMs = 11 * hourMs;
   const { upMs, knownMs } = await historyOf(harness)({});
   expect(knownMs - upMs).toBe(hourMs);
 });
 
 test('a check is unknown, not passing, while its node is failed', async () => {
   const harness = new FsmHarness();
-  harness.journal('web-1', [{ ...put(1, checkOf('http')), observedAtMs: startMs + 1_000 }]);
+  harness.journal('web-1', [{ ...put(1, checkOf('http')), observedAtWallMs: startMs + 1_000 }]);
   harness.failed('web-1');
   expect(await historyOf(harness)({ check: 'http' })).toMatchObject({
-    spans: [{ status: 'passing' }, { status: 'unknown', fromMs: startMs + 2_000, output: '' }],
-    statusSinceMs: startMs + 2_000,
+    spans: [{ status: 'passing' }, { status: 'unknown', fromWallMs: startMs + 2_000, output: '' }],
+    statusSinceWallMs: startMs + 2_000,
     knownMs: 1_000,
   });
 });

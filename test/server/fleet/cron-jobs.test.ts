@@ -11,7 +11,7 @@ async function started(job: object = {}) {
   let wallMs = Date.parse('2026-11-22T12:00:00Z');
   const clock = { nowMs: () => virtual.nowMs(), after: virtual.after.bind(virtual), wallMs: () => wallMs };
   const commit = (body: Parameters<FsmHarness['commit']>[0]) => {
-    harness.timeMs = wallMs - 1_000;
+    harness.wallMs = wallMs - 1_000;
     return harness.commit(body);
   };
   const define = (more: object) =>

@@ -127,7 +127,7 @@ test('a restore brings back the definitions, and keeps the newer statuses, probl
   const harness = withFailingBlog();
   harness.define({ cron_jobs: [...definitions.cron_jobs, { name: 'later', every: '1h' }] });
   const { secret } = harness.fsm.state.cronRuns.get('backup')!;
-  harness.commit({ kind: 'cron.ping', v: 1, secret, status: 'critical', output: 'failed', dueMs: 5 });
+  harness.commit({ kind: 'cron.ping', v: 1, secret, status: 'critical', output: 'failed', dueWallMs: 5 });
   harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
   harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
   harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });
@@ -138,5 +138,5 @@ test('a restore brings back the definitions, and keeps the newer statuses, probl
     'backup/run critical',
   ]);
   expect(rows.map(({ node, id }) => problems.get(node)!.get(id)!.ended)).toEqual([null, null]);
-  expect([...cronRuns.values()]).toMatchObject([{ name: 'backup', secret, dueMs: 5 }]);
+  expect([...cronRuns.values()]).toMatchObject([{ name: 'backup', secret, dueWallMs: 5 }]);
 });

@@ -24,9 +24,9 @@ const register: CommandBody = {
 test('events have consecutive offsets, and their times follow the wall clock', () => {
   const harness = new FsmHarness();
   harness.alive('web-1');
-  harness.timeMs -= 60_000;
+  harness.wallMs -= 60_000;
   harness.journal('web-1', [put(1, checkOf('http')), turned(2, 'http', 'critical')]);
-  harness.timeMs += 120_000;
+  harness.wallMs += 120_000;
   harness.failed('web-1');
   expect(harness.events.map((event) => event.Offset)).toEqual([1, 2, 3, 4]);
   const times = harness.events.map((event) => Date.parse(event.Time) - startMs);
@@ -41,7 +41,7 @@ test('a retried write is applied once and gets the first result', () => {
   harness.commit({ kind: 'catalog.deregister', v: 1, node: 'db', serviceId: '', checkId: '' });
   expect(harness.commit(register, idempotencyKey)).toEqual(first);
   expect(harness.fsm.state.catalog.names()).toEqual([]);
-  harness.elapsedMs += 25 * 60 * 60 * 1000;
+  harness.clusterMs += 25 * 60 * 60 * 1000;
   expect(harness.commit(register, idempotencyKey).index).toBe(4);
 });
 
@@ -56,7 +56,7 @@ test('another kind of write with a used idempotency key is rejected, not reporte
 
 test('an unknown command is rejected with advice to upgrade and changes nothing', () => {
   const harness = new FsmHarness();
-  const newer = { timeMs: startMs, elapsedMs: 0, idempotencyKey: null, body: { kind: 'node.alive', v: 2 } };
+  const newer = { wallMs: startMs, clusterMs: 0, idempotencyKey: null, body: { kind: 'node.alive', v: 2 } };
   expect(() => harness.commitRaw(newer)).toThrow(/"node.alive" in version 2.*Upgrade this server/);
   expect(() => harness.commitRaw({ ...newer, body: { kind: 'quota', v: 1 } })).toThrow(/"quota"/);
   expect(harness.fsm.state.index).toBe(0);
@@ -109,8 +109,8 @@ test('a state restored from a snapshot behaves like the original', () => {
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(harness.fsm.state))) builder.addPiece(piece);
   restored.fsm.replace(builder.finish());
-  restored.timeMs = harness.timeMs;
-  restored.elapsedMs = harness.elapsedMs;
+  restored.wallMs = harness.wallMs;
+  restored.clusterMs = harness.clusterMs;
   expect(viewState(restored.fsm.state)).toEqual(viewState(harness.fsm.state));
   const before = harness.events.length;
   tell(harness);
@@ -134,7 +134,7 @@ function tell(harness: FsmHarness): void {
   const base = revision;
   harness.alive('s1');
   harness.journal('web-1', [
-    { kind: 'service.put', revision: base + 1, observedAtMs: startMs, service: serviceOf('shop') },
+    { kind: 'service.put', revision: base + 1, observedAtWallMs: startMs, service: serviceOf('shop') },
     put(base + 2, checkOf('http', { serviceId: 'shop' })),
     turned(base + 3, 'http', base % 2 === 0 ? 'critical' : 'warning'),
   ]);

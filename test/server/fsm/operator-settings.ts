@@ -22,7 +22,7 @@ export const operatorSettings: readonly CommandBody[] = [
       by: 'ann',
       reason: 'test',
       match: { node: 'x', service: '', check: '', tag: '', labels: {} },
-      startMs: null,
+      startWallMs: null,
       durationMs: 1_000,
       recurring: null,
     },

@@ -13,7 +13,7 @@ function copyOf({ fsm }: FsmHarness): State {
 }
 
 function replace({ fsm }: FsmHarness, taken: State): Change {
-  const change = new Change(fsm.state, fsm.state.index + 1, fsm.state.events.timeMs);
+  const change = new Change(fsm.state, fsm.state.index + 1, fsm.state.events.wallMs);
   restoreSnapshot(change, taken);
   return change;
 }

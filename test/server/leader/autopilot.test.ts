@@ -47,8 +47,8 @@ test('a learner that goes silent just before its promotion stays a learner', asy
   const late = await addServer(cluster);
   await cluster.settle(5_000);
   const { servers } = await until(cluster, leader.rpc.call('server.health', {}));
-  const { stableSinceMs } = servers.find(({ id }) => id === late.id)!;
-  await cluster.settle(stableSinceMs + 9_900 - cluster.clock.wallMs());
+  const { stableSinceWallMs } = servers.find(({ id }) => id === late.id)!;
+  await cluster.settle(stableSinceWallMs + 9_900 - cluster.clock.wallMs());
   late.crash();
   await cluster.settle(5_000);
   expect(leader.raft!.membership.learners).toEqual([late.id]);

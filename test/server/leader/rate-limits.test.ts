@@ -159,7 +159,12 @@ test('on a full node, maintenance does not keep out the first check of a service
   const { state, deliver, done } = await start({ rowsMax: 100 });
   const ofShop = (id: string) => checkOf(id, { serviceId: 'shop', status: 'critical' });
   const filler = range(97).map((at) => checkOf(`c${at}`));
-  const service = { kind: 'service.put', revision: 1, observedAtMs: 0, service: serviceOf('shop') } as const;
+  const service = {
+    kind: 'service.put',
+    revision: 1,
+    observedAtWallMs: 0,
+    service: serviceOf('shop'),
+  } as const;
   const checks = [ofShop('_service_maintenance:shop'), ...filler, ofShop('port')];
   await done(deliver('web', [service, ...checks.map((check, at) => put(at + 2, check))]));
   expect(state.catalog.check('web', 'port')?.status).toBe('critical');

@@ -19,14 +19,14 @@ function run(
 ) {
   const clock = new VirtualClock();
   const proposed: CommandBody[] = [];
-  const hours = Array.from({ length: last }, (_, day) => ({ offset: day + 1, elapsedMs: day * dayMs }));
-  const events: EventCount = { logId: 'log', first, last, gaps: [], timeMs: 0, hours };
+  const hours = Array.from({ length: last }, (_, day) => ({ offset: day + 1, clusterMs: day * dayMs }));
+  const events: EventCount = { logId: 'log', first, last, gaps: [], wallMs: 0, hours };
   const propose = async (body: CommandBody) => {
     proposed.push(body);
     throw new ExpectedError('NOT_LEADER');
   };
-  const elapsedMs = () => clock.nowMs();
-  const leader = { clock, elapsedMs, retention: limits, state: () => ({ events }) as State, propose };
+  const clusterMs = () => clock.nowMs();
+  const leader = { clock, clusterMs, retention: limits, state: () => ({ events }) as State, propose };
   const lead = () => startTask((signal) => trimEvents(leader, signal));
   return { clock, lead, proposed, start: () => clock.settleFor(days * dayMs) };
 }

@@ -26,7 +26,7 @@ function list(query: Partial<LockQuery>, rules?: string) {
   }
   harness.commit({ kind: 'session.destroy', v: 1, id: 'id-c' });
   const { state } = harness.fsm;
-  state.restarts.set('b', { durationMs: 1, index: 1, term: 1, endMs: 1, nodeId: '', offset: 1 });
+  state.restarts.set('b', { durationMs: 1, index: 1, term: 1, endClusterMs: 1, nodeId: '', offset: 1 });
   const access =
     rules === undefined ? fullAccess : new Access(new Authorizer(parseRules(rules), 'deny'), '', '');
   const work = listLocks(state, access, { text: '', status: '', offset: 0, limit: 100, ...query });

@@ -8,7 +8,7 @@ function problem(node: string, fields: Partial<ListedProblem> = {}): ListedProbl
   const names = { node, serviceName: '', check: '', checkName: '', output: '', causes: [] };
   const notifications = { notified: [], withheld: null, acknowledgedBy: '' };
   const id = `${node}/${fields.check}`;
-  const state = { id, key: id, kind: 'check', status: 'critical', severity: 'critical', sinceMs: 0 };
+  const state = { id, key: id, kind: 'check', status: 'critical', severity: 'critical', sinceWallMs: 0 };
   return { ...names, ...notifications, ...state, isStarting: false, ...fields } as ListedProblem;
 }
 
@@ -18,7 +18,8 @@ function pageOf(problems: readonly ListedProblem[], query: Partial<ProblemQuery>
   return runAtOnce(problemPage(list, nodeOf, problemQuery(query)));
 }
 
-const failed = (node: string, sinceMs: number) => problem(node, { kind: 'node', status: 'failed', sinceMs });
+const failed = (node: string, sinceWallMs: number) =>
+  problem(node, { kind: 'node', status: 'failed', sinceWallMs });
 const outage = Array.from({ length: 3_000 }, (_, at) => failed(`host-${at}`, 86_400_000 - at * 5_000));
 
 test('an outage is one entry with the metadata that its nodes share; an older failure is not part of it', () => {

@@ -31,7 +31,7 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
     startedMs: clock.nowMs(),
     hasAccessControl: false,
     limits: {},
-    elapsedMs: () => clock.nowMs(),
+    clusterMs: () => clock.nowMs(),
     state: () => harness.fsm.state,
     propose: async (body) => void harness.commit(body),
     uptime: async () => ({ runningMs: 0 }),

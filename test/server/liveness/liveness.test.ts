@@ -31,7 +31,7 @@ beforeEach(() => {
   proposed = [];
   isDeposed = false;
   results = {};
-  harness.timeMs = clock.wallMs() - hourMs;
+  harness.wallMs = clock.wallMs() - hourMs;
 });
 
 function lead(overrides: Partial<LivenessContext> = {}): void {
@@ -55,7 +55,7 @@ async function propose(body: CommandBody): Promise<void> {
   proposed.push(body.kind);
   await Promise.resolve();
   if (isDeposed) throw new ExpectedError('NOT_LEADER');
-  harness.elapsedMs = clock.nowMs();
+  harness.clusterMs = clock.nowMs();
   harness.commit(body);
 }
 
@@ -206,15 +206,15 @@ test('a leave is not a failure, and an operator can remove a failed node', async
 
 test('a node that left without a leader gets its event with the time of the leave', async () => {
   harness.alive('web-1');
-  const sinceMs = clock.wallMs();
-  gossip.setMember('web-1', { state: 'left', sinceMs });
+  const sinceWallMs = clock.wallMs();
+  gossip.setMember('web-1', { state: 'left', sinceWallMs });
   await clock.settleFor(20_000);
   lead();
   await clock.settleFor(1_000);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.left',
     Cause: 'late',
-    ObservedAt: new Date(sinceMs).toISOString(),
+    ObservedAt: new Date(sinceWallMs).toISOString(),
   });
 });
 
@@ -229,7 +229,7 @@ test('when a name moves to another node id, the previous node has failed', async
 });
 
 test('a failed node is reaped after 72 hours', async () => {
-  harness.elapsedMs = clock.nowMs();
+  harness.clusterMs = clock.nowMs();
   harness.alive('web-1');
   harness.failed('web-1');
   lead();
@@ -306,14 +306,14 @@ test('a renamed node is added as soon as its old name has failed', async () => {
 
 test('a failure before there was a leader has the time at which gossip saw it', async () => {
   harness.alive('web-1');
-  const sinceMs = clock.wallMs();
-  gossip.setMember('web-1', { state: 'failed', sinceMs });
+  const sinceWallMs = clock.wallMs();
+  gossip.setMember('web-1', { state: 'failed', sinceWallMs });
   await clock.settleFor(60_000);
   lead();
   await clock.settleFor(1_000);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.failed',
-    ObservedAt: new Date(sinceMs).toISOString(),
+    ObservedAt: new Date(sinceWallMs).toISOString(),
   });
 });
 
@@ -343,7 +343,7 @@ test.each(['failed', 'left'] as const)(
   'a new leader that missed the return of a %s node probes it and writes no event (system seed 6104)',
   async (state) => {
     harness.commit({ kind: 'node.alive', v: 1, identity: identityOf('web-1'), incarnation: 2 });
-    gossip.setMember('web-1', { state, incarnation: 1, sinceMs: 0 });
+    gossip.setMember('web-1', { state, incarnation: 1, sinceWallMs: 0 });
     results['web-1'] = ['answered'];
     lead();
     await clock.settleFor(10_000);
@@ -357,7 +357,7 @@ test.each(['failed', 'left'] as const)(
 test('a new leader that missed the failure of a node does not report it as recovered', async () => {
   harness.alive('web-1');
   harness.failed('web-1');
-  gossip.setMember('web-1', { sinceMs: 0 });
+  gossip.setMember('web-1', { sinceWallMs: 0 });
   results['web-1'] = ['timeout', 'timeout', 'timeout'];
   lead();
   await clock.settleFor(10_000);
@@ -425,7 +425,7 @@ test('after a wrong failure in gossip, a short silence is ignored, and a real fa
   harness.alive('web-1');
   results['web-1'] = ['timeout', 'answered', 'answered'];
   lead();
-  gossip.setMember('web-1', { state: 'failed', sinceMs: clock.wallMs() }, 'wrong');
+  gossip.setMember('web-1', { state: 'failed', sinceWallMs: clock.wallMs() }, 'wrong');
   for (const result of ['answered', 'timeout', 'answered'] as const) {
     results['web-1'] = ['timeout', result, result];
     await clock.settleFor(2_500);
@@ -451,7 +451,7 @@ test.each(['its call', 'a report'])(
   async (sign) => {
     harness.alive('web-1');
     harness.failed('web-1');
-    gossip.setMember('web-1', { state: 'failed', sinceMs: 0 });
+    gossip.setMember('web-1', { state: 'failed', sinceWallMs: 0 });
     lead();
     results['web-1'] = ['timeout', 'answered', 'answered'];
     if (sign === 'its call') void liveness.ensureNode(identityOf('web-1'));
@@ -573,7 +573,7 @@ test('with access control, the leave that an agent has reported counts also when
   await clock.settleFor(10_000);
   results['web-1'] = ['timeout', 'down', 'down'];
   report({ node: 'web-1', state: 'left', observer: 'web-1' });
-  gossip.setMember('web-1', { state: 'left', sinceMs: clock.wallMs() });
+  gossip.setMember('web-1', { state: 'left', sinceWallMs: clock.wallMs() });
   await clock.settleFor(45_000);
   results['web-1'] = ['timeout', 'timeout', 'timeout'];
   await clock.settleFor(10_000);

@@ -16,7 +16,7 @@ let absences: PastAbsences;
 beforeEach(async () => {
   clock = new VirtualClock();
   harness = new FsmHarness();
-  harness.timeMs = clock.wallMs();
+  harness.wallMs = clock.wallMs();
   harness.alive('web');
   context = contextOf(clock, harness);
   await clock.settleFor(3_600_000);
@@ -72,7 +72,7 @@ test('reports of several agents emit each event once', async () => {
 });
 
 test('an absence that an earlier leader wrote is not written again', async () => {
-  harness.timeMs = clock.wallMs();
+  harness.wallMs = clock.wallMs();
   harness.failed('web');
   harness.alive('web');
   await clock.settleFor(30_000);
@@ -93,7 +93,7 @@ test('reports of other agents are ignored for times that this server observed', 
 });
 
 test('nodes that an earlier leader saw alive did not fail, although a server without a network reports it', async () => {
-  harness.timeMs = clock.wallMs();
+  harness.wallMs = clock.wallMs();
   harness.alive('db');
   harness.newEvents();
   context = { ...contextOf(clock, harness), uptime: async () => ({ runningMs: 1_000 }) };
@@ -106,11 +106,11 @@ test('nodes that an earlier leader saw alive did not fail, although a server wit
 });
 
 test('a failure that is in the log is not written again when this server learned of it much later', async () => {
-  harness.timeMs = clock.wallMs();
+  harness.wallMs = clock.wallMs();
   harness.failed('web');
   await clock.settleFor(50_000);
   absences = new PastAbsences(context);
-  harness.timeMs = clock.wallMs();
+  harness.wallMs = clock.wallMs();
   harness.alive('web');
   harness.newEvents();
   await absences.receive([absenceOf(30_000, 10_000)], true);
@@ -130,7 +130,7 @@ test.each([
 });
 
 test('what an observer saw while it was absent itself is not written', async () => {
-  harness.timeMs = clock.wallMs() - 42_000;
+  harness.wallMs = clock.wallMs() - 42_000;
   harness.alive('db-1');
   harness.failed('db-1');
   harness.newEvents();
@@ -139,9 +139,16 @@ test('what an observer saw while it was absent itself is not written', async () 
 });
 
 test('an absence in a long time without a leader is written, although the first leader after it led only for a moment', async () => {
-  harness.timeMs = clock.wallMs();
-  const leaderlessSinceMs = clock.wallMs() - 200_000;
-  harness.commit({ kind: 'leader.elected', v: 1, node: 's2', nodeId: 'id-s2', term: 2, leaderlessSinceMs });
+  harness.wallMs = clock.wallMs();
+  const leaderlessSinceWallMs = clock.wallMs() - 200_000;
+  harness.commit({
+    kind: 'leader.elected',
+    v: 1,
+    node: 's2',
+    nodeId: 'id-s2',
+    term: 2,
+    leaderlessSinceWallMs,
+  });
   harness.newEvents();
   await new PastAbsences(context).receive([absenceOf(300_000, 250_000), absenceOf(150_000, 1_000)], true);
   expect(harness.newEvents()).toEqual(['node.failed alive>failed', 'node.recovered failed>alive']);
@@ -175,7 +182,7 @@ test('a failure that was declared just after the agent had started again is writ
 
 test('a failure that the agent cannot confirm is not written if its observer was logged as failed later', async () => {
   absences = new PastAbsences(context);
-  harness.timeMs = clock.wallMs();
+  harness.wallMs = clock.wallMs();
   harness.alive('db-1');
   harness.failed('db-1');
   harness.newEvents();
@@ -210,7 +217,7 @@ test('an old leave that gossip brings again is not written for an agent that ran
 });
 
 test('a later restart does not confirm a failure at a time when a leader wrote to the log', async () => {
-  harness.timeMs = clock.wallMs() - 25_000;
+  harness.wallMs = clock.wallMs() - 25_000;
   harness.alive('db');
   harness.newEvents();
   const uptime = async () => ({ runningMs: 6_000 });
@@ -265,9 +272,9 @@ test('a crash is not dated before the time at which its agent is known to have r
 });
 
 test('a failure that an observer noticed late is not written again by the leader after the one that logged the return', async () => {
-  harness.timeMs = clock.wallMs() - 70_000;
+  harness.wallMs = clock.wallMs() - 70_000;
   harness.failed('web');
-  harness.timeMs = clock.wallMs() - 3_000;
+  harness.wallMs = clock.wallMs() - 3_000;
   harness.alive('web');
   harness.newEvents();
   const uptime = async () => ({ runningMs: 10_000 });
@@ -276,9 +283,16 @@ test('a failure that an observer noticed late is not written again by the leader
 });
 
 test('an exit five seconds after a return does not hide the absence before it', async () => {
-  harness.timeMs = clock.wallMs() - 3_000;
-  const leaderlessSinceMs = clock.wallMs() - 40_000;
-  harness.commit({ kind: 'leader.elected', v: 1, node: 's2', nodeId: 'id-s2', term: 2, leaderlessSinceMs });
+  harness.wallMs = clock.wallMs() - 3_000;
+  const leaderlessSinceWallMs = clock.wallMs() - 40_000;
+  harness.commit({
+    kind: 'leader.elected',
+    v: 1,
+    node: 's2',
+    nodeId: 'id-s2',
+    term: 2,
+    leaderlessSinceWallMs,
+  });
   harness.failed('web');
   harness.alive('web');
   harness.newEvents();
@@ -292,9 +306,16 @@ test('what an agent reports about itself is not written for a time with a leader
 });
 
 test('what an agent reports about itself waits for other members, and is not added to their report', async () => {
-  harness.timeMs = clock.wallMs();
-  const leaderlessSinceMs = clock.wallMs() - 200_000;
-  harness.commit({ kind: 'leader.elected', v: 1, node: 's2', nodeId: 'id-s2', term: 2, leaderlessSinceMs });
+  harness.wallMs = clock.wallMs();
+  const leaderlessSinceWallMs = clock.wallMs() - 200_000;
+  harness.commit({
+    kind: 'leader.elected',
+    v: 1,
+    node: 's2',
+    nodeId: 'id-s2',
+    term: 2,
+    leaderlessSinceWallMs,
+  });
   harness.newEvents();
   absences = new PastAbsences(context);
   const report = (agoMs: number) =>

@@ -41,7 +41,7 @@ export function silenceNodes(node: string): CommandBody {
 /** For a day. */
 export function silence(id: string, patterns: Partial<SilenceMatch>): CommandBody {
   const match = { node: '', service: '', check: '', tag: '', labels: {}, ...patterns };
-  const times = { startMs: null, durationMs: 86_400_000, recurring: null };
+  const times = { startWallMs: null, durationMs: 86_400_000, recurring: null };
   return { kind: 'silence.put', v: 1, silence: { id, by: 'ann', reason: 'upgrade', match, ...times } };
 }
 

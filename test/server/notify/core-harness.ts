@@ -57,8 +57,8 @@ export class CoreHarness {
   /** Unlike `fsm.commit`, it takes no time. */
   write(...bodies: CommandBody[]): void {
     for (const body of bodies) {
-      this.fsm.elapsedMs -= 1_000;
-      this.fsm.timeMs -= 1_000;
+      this.fsm.clusterMs -= 1_000;
+      this.fsm.wallMs -= 1_000;
       this.fsm.commit(body);
     }
   }
@@ -94,12 +94,12 @@ export class CoreHarness {
 
   /** Lets time pass, as the leader would: it wakes up when the core wants it. */
   pass(ms: number): void {
-    const endMs = this.fsm.elapsedMs + ms;
-    while (this.fsm.elapsedMs < endMs) {
-      const dueMs = Math.max(this.fsm.elapsedMs + 1, Math.ceil(this.core.dueMs(this.#now)));
-      const stepMs = Math.min(dueMs, endMs) - this.fsm.elapsedMs;
-      this.fsm.elapsedMs += stepMs;
-      this.fsm.timeMs += stepMs;
+    const endMs = this.fsm.clusterMs + ms;
+    while (this.fsm.clusterMs < endMs) {
+      const dueMs = Math.max(this.fsm.clusterMs + 1, Math.ceil(this.core.dueClusterMs(this.#now)));
+      const stepMs = Math.min(dueMs, endMs) - this.fsm.clusterMs;
+      this.fsm.clusterMs += stepMs;
+      this.fsm.wallMs += stepMs;
       this.settle();
     }
   }
@@ -116,6 +116,6 @@ export class CoreHarness {
   }
 
   get #now() {
-    return { elapsedMs: this.fsm.elapsedMs, wallMs: this.fsm.timeMs };
+    return { clusterMs: this.fsm.clusterMs, wallMs: this.fsm.wallMs };
   }
 }

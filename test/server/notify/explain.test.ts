@@ -18,7 +18,7 @@ test('a problem says who has got it, or why not', () => {
   const run = new Scenario(route);
   const { state } = run.fsm.fsm;
   const why = (id = 'disk') => {
-    const now = { elapsedMs: run.fsm.elapsedMs, wallMs: run.fsm.timeMs };
+    const now = { clusterMs: run.fsm.clusterMs, wallMs: run.fsm.wallMs };
     const problems = listProblems(state, now);
     const { notified, withheld } = notificationsOf(
       state,
@@ -47,26 +47,26 @@ test('a problem says who has got it, or why not', () => {
 });
 
 test('explain says who would be notified and when, before anything fails', () => {
-  const { fsm, timeMs } = new Scenario(route).fsm;
-  expect(explain(fsm.state, config, disk, timeMs)).toMatchObject({
+  const { fsm, wallMs } = new Scenario(route).fsm;
+  expect(explain(fsm.state, config, disk, wallMs)).toMatchObject({
     startPeriodMs: 60_000,
     receivers: [
       { receiver: 'ops', severity: 'critical', route: 1, afterMs: 3_000, escalation: false },
       { receiver: 'boss', afterMs: 903_000, escalation: true },
     ],
   });
-  expect(explain(fsm.state, config, { node: 'web', check: '' }, timeMs).receivers[0]!.afterMs).toBe(0);
-  expect(() => explain(fsm.state, config, { node: 'web', check: 'x' }, timeMs)).toThrow('No check x on web');
+  expect(explain(fsm.state, config, { node: 'web', check: '' }, wallMs).receivers[0]!.afterMs).toBe(0);
+  expect(() => explain(fsm.state, config, { node: 'web', check: 'x' }, wallMs)).toThrow('No check x on web');
 });
 
 test('explain takes the failing check of a host that was shut down', () => {
   const run = new Scenario(route);
   run.disk('critical');
   run.shutDown();
-  const { fsm, timeMs } = run.fsm;
-  expect(explain(fsm.state, config, disk, timeMs).receivers).toMatchObject([
+  const { fsm, wallMs } = run.fsm;
+  expect(explain(fsm.state, config, disk, wallMs).receivers).toMatchObject([
     { receiver: 'ops' },
     { receiver: 'boss' },
   ]);
-  expect(() => explain(fsm.state, config, { ...disk, check: 'other' }, timeMs)).toThrow('the node is down');
+  expect(() => explain(fsm.state, config, { ...disk, check: 'other' }, wallMs)).toThrow('the node is down');
 });

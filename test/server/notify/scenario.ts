@@ -7,7 +7,7 @@ import { CoreHarness } from './core-harness.ts';
 import { webhook } from './receivers.ts';
 
 export type Route = NonNullable<NotifySettings['routes']>[number];
-type Unnumbered<T> = T extends unknown ? Omit<T, 'revision' | 'observedAtMs'> : never;
+type Unnumbered<T> = T extends unknown ? Omit<T, 'revision' | 'observedAtWallMs'> : never;
 
 /** Without routes, there is only `ops`. */
 export function settingsOf(...routes: Route[]): NotifySettings {
@@ -26,7 +26,7 @@ export class Scenario extends CoreHarness {
   /** The core sees it with the next `settle` or `pass`. */
   record(record: Unnumbered<JournalRecord>, node = 'web'): void {
     const revision = (this.fsm.fsm.state.catalog.node(node)?.revision ?? 0) + 1;
-    const records = [{ ...record, revision, observedAtMs: this.fsm.timeMs }];
+    const records = [{ ...record, revision, observedAtWallMs: this.fsm.wallMs }];
     this.write({ kind: 'journal', v: 1, identity: identityOf(node), journalId: node, records });
   }
 
@@ -58,8 +58,8 @@ export class Scenario extends CoreHarness {
 
   /** Lets time pass in which no leader notifies. */
   withoutLeader(seconds: number): void {
-    this.fsm.elapsedMs += seconds * 1_000;
-    this.fsm.timeMs += seconds * 1_000;
+    this.fsm.clusterMs += seconds * 1_000;
+    this.fsm.wallMs += seconds * 1_000;
   }
 
   /** What was sent since the last call. */

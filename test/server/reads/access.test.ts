@@ -106,8 +106,8 @@ test('histories, newest outputs and measured values need the right to the servic
   const codes = (as: Rpc, name: string) => {
     const target = { node: 'db-1', check: `check-${name}` };
     const calls = [
-      as.call('events.history', { ...target, sinceMs: 0 }),
-      as.call('availability.read', { kind: 'service', name, sinceMs: 0, dayStartsMs: [] }),
+      as.call('events.history', { ...target, sinceWallMs: 0 }),
+      as.call('availability.read', { kind: 'service', name, sinceWallMs: 0, dayStartsWallMs: [] }),
       as.call('agent.output', { node: 'db-1', checks: ['check-shop', target.check] }),
       as.call('agent.values', target),
     ];
@@ -134,7 +134,7 @@ test('a check that takes the id of a removed check does not get its outputs from
   await register('shop', 'warning', 'check-payroll');
   const rpc = await createToken('limited', allButPayroll);
   const { spans } = await wait(
-    rpc.call('events.history', { node: 'db-1', check: 'check-payroll', sinceMs: 0 }),
+    rpc.call('events.history', { node: 'db-1', check: 'check-payroll', sinceWallMs: 0 }),
   );
   expect(spans.filter(({ status }) => status !== '')).toMatchObject([
     { status: 'critical', output: '' },

@@ -48,7 +48,7 @@ async function start(token = 'a1') {
       handlers: {
         calls: {
           'agent.token': async () => ({ secret }),
-          'agent.output': async () => ({ outputs: { shop: { output: 'forged', atMs: 1 } } }),
+          'agent.output': async () => ({ outputs: { shop: { output: 'forged', atWallMs: 1 } } }),
           'node.claim': async () => ({ holder: { node, address: 'forged' } }),
         },
       },
@@ -88,7 +88,7 @@ const claimOf = (node: string, nodeId: string) => ({
     address: '192.0.2.1',
     instance: 'other',
     runningMs: 0,
-    atMs: Number.MAX_SAFE_INTEGER,
+    atWallMs: Number.MAX_SAFE_INTEGER,
   },
   isVerified: true,
 });

@@ -54,7 +54,7 @@ const filter = {
   expression: '',
 };
 const match = { node, service: '', check: '', tag: '', labels: {} };
-const silence = { id: 's', by: '', reason: '', match, startMs: null, durationMs: 1_000, recurring: null };
+const silence = { id: 's', by: '', reason: '', match, startWallMs: null, durationMs: 1_000, recurring: null };
 const config = {
   cleanupDeadServers: true,
   lastContactThresholdMs: 500,
@@ -65,7 +65,7 @@ const config = {
 const deregister = { kind: 'catalog.deregister', v: 1, node, serviceId: '', checkId: 'x' } as const;
 const allKeys = { of: 'tree', key: '', separator: '' } as const;
 const allSessions = { of: 'all', name: '' } as const;
-const claim = { ...member, address: '', instance: '', runningMs: 0, atMs: 0 };
+const claim = { ...member, address: '', instance: '', runningMs: 0, atWallMs: 0 };
 
 /** Who is not refused, and valid parameters. What a read returns to a token is tested with its method. */
 const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
@@ -97,14 +97,14 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'targets.report': [ownNode, { ...member, runId: 's', sequence: 1, isComplete: true, results: [] }],
   'autopilot.config': [readers, {}],
   'autopilot.configure': [operators, { config, ifIndex: null }],
-  'availability.read': [managers, { kind: 'service', name: 'shop', sinceMs: 0, dayStartsMs: [] }],
+  'availability.read': [managers, { kind: 'service', name: 'shop', sinceWallMs: 0, dayStartsWallMs: [] }],
   'availability.report': [
     ['management', 'agent', 'otherAgent', 'posingAgent', ...servers],
     {
       ...{ kind: '', names: [], text: '', offset: 0, limit: null, withIncidents: false },
-      sinceMs: 0,
-      untilMs: null,
-      dayStartsMs: [],
+      sinceWallMs: 0,
+      untilWallMs: null,
+      dayStartsWallMs: [],
     },
   ],
   'bootstrap.status': [servers, {}],
@@ -120,7 +120,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'enrollment.confirm': [servers, { node, publicKey: 'a2V5' }],
   'enrollment.enroll': [servers, { ...applicant('web-2'), clusterId: '' }],
   'enrollment.renew': [ownNode, { node }],
-  'events.history': [ownNode, { node, check: '', sinceMs: 0 }],
+  'events.history': [ownNode, { node, check: '', sinceWallMs: 0 }],
   'events.read': [managers, { after: 0, logId: '', filter, cursor: 'mail' }],
   'events.search': [
     [...readers, 'agent', 'otherAgent', 'posingAgent'],
@@ -293,7 +293,12 @@ test('the signature of an incident gives no right to name a node or a check', as
 
 test('the list of problems names no node or service that the token may not read', async () => {
   const { cluster, leader } = await start();
-  const service = { kind: 'service.put', revision: 1, observedAtMs: 0, service: serviceOf('shop') } as const;
+  const service = {
+    kind: 'service.put',
+    revision: 1,
+    observedAtWallMs: 0,
+    service: serviceOf('shop'),
+  } as const;
   const records = [service, put(2, checkOf('disk', { status: 'critical' }))];
   await until(cluster, leader.consensus.raftNode.propose({ kind: 'journal', v: 1, ...journal, records }));
   await until(

@@ -31,14 +31,14 @@ function warningsOf({ fsm }: FsmHarness, { wallMs = startMs, usages = null as Se
 const session = (n: number) => ({
   ...sessionOf(`worker-${n % 2}`, { name: `celery-task-meta-a${n}f` }),
   id: `session-${n}`,
-  createdMs: 0,
+  createdWallMs: 0,
   createIndex: 1,
 });
 const token = (n: number, fields: object) =>
   ({
     accessorId: `${n}`,
     secretHash: '',
-    expiresMs: startMs + 1,
+    expiresWallMs: startMs + 1,
     serviceIdentities: [{ name: 'shop' }],
     ...fields,
   }) as never;
@@ -70,7 +70,7 @@ const tables: Record<
   ],
   join_tokens: [
     (state, n) =>
-      putIn(state.joinTokens, n, { description: 'ansible', expiresMs: startMs + 1, usesMax: null }),
+      putIn(state.joinTokens, n, { description: 'ansible', expiresWallMs: startMs + 1, usesMax: null }),
     'the description "ansible"',
   ],
   enrolled_nodes: [
@@ -179,7 +179,7 @@ test('a use near the limit is one problem and one notification, and both end by 
         id: `${count}`,
         by: 'deploy',
         reason: '',
-        startMs: null,
+        startWallMs: null,
         durationMs: 3_600_000,
         recurring: null,
       };

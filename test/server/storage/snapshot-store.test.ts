@@ -23,7 +23,7 @@ function metaAt(index: number, term: number): SnapshotMeta {
 
 function headerAt(index: number, term: number): SnapshotHeader {
   const meta = metaAt(index, term);
-  return { meta, logId: 'log', firstOffset: 1, lastOffset: index, timeMs: 1000, clusterId: 'c', nodeId: 'a' };
+  return { meta, logId: 'log', firstOffset: 1, lastOffset: index, wallMs: 1000, clusterId: 'c', nodeId: 'a' };
 }
 
 function pieces(...texts: string[]): Uint8Array[] {

@@ -109,7 +109,7 @@ function nameOf({ node, check }: { readonly node: string; readonly check: string
 function covers(alert: Alert, { Node, Check, Offset, ObservedAt, Time }: HealthEvent): boolean {
   if (alert.node !== Node || alert.check !== Check || alert.offset > Offset) return false;
   const failedMs = Math.min(Date.parse(ObservedAt || Time), Date.parse(Time));
-  return alert.offset === Offset || (alert.resolvedMs ?? Infinity) >= failedMs;
+  return alert.offset === Offset || (alert.resolvedWallMs ?? Infinity) >= failedMs;
 }
 
 /**

@@ -50,7 +50,7 @@ export class NotifiedProblems {
     const open = this.#open.get(name) ?? { first: notification, nodes: new Set<string>() };
     this.#open.set(name, open);
     for (const alert of alerts) {
-      if (alert.resolvedMs !== null) open.nodes.delete(alert.node);
+      if (alert.resolvedWallMs !== null) open.nodes.delete(alert.node);
       else if (!open.nodes.has(alert.node)) {
         this.#checkStart(notification, alert, open.first.kind === 'outage');
         open.nodes.add(alert.node);

@@ -17,12 +17,12 @@ export class AgentCommands {
     this.#node = node;
   }
 
-  /** `life` is that of the node in the catalog, and `observedAtMs` in Unix milliseconds. */
-  of(action: NodeAction, life: number, observedAtMs: number): CommandBody[] {
+  /** `life` is that of the node in the catalog, and `observedAtWallMs` in Unix milliseconds. */
+  of(action: NodeAction, life: number, observedAtWallMs: number): CommandBody[] {
     const node = this.#node;
     const identity = identityOf(node);
     const origin = { v: 1, identity, journalId: node } as const;
-    const next = () => ({ revision: ++this.#revision, observedAtMs });
+    const next = () => ({ revision: ++this.#revision, observedAtWallMs });
     const journal = (...records: JournalRecord[]): CommandBody => ({ kind: 'journal', ...origin, records });
     switch (action.kind) {
       case 'register':
@@ -79,7 +79,7 @@ function rowOf({ id, service, status }: Check) {
 
 export function silenceCommand(id: string, node: string, durationMs: number): CommandBody {
   const match = { node, service: '', check: '', tag: '', labels: {} };
-  const silence = { id, by: 'ann', reason: 'upgrade', match, startMs: null, durationMs, recurring: null };
+  const silence = { id, by: 'ann', reason: 'upgrade', match, startWallMs: null, durationMs, recurring: null };
   return { kind: 'silence.put', v: 1, silence };
 }
 

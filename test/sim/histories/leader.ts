@@ -86,7 +86,7 @@ export class SimLeader {
       random: { unit: () => 0.5 },
       logger: { ...silent, error: (text: string) => void this.errors.push(text) },
       state: () => this.#fsm.state,
-      elapsedMs: () => Math.floor(this.#clock.nowMs()),
+      clusterMs: () => Math.floor(this.#clock.nowMs()),
       propose: async (body: CommandBody) => this.#commit(body),
       events: {
         logId: 'log-1',
@@ -99,8 +99,8 @@ export class SimLeader {
   }
 
   #commit(body: CommandBody): void {
-    const timeMs = this.#clock.wallMs();
-    const data = encodeCommand({ timeMs, elapsedMs: timeMs - wallStartMs, idempotencyKey: null, body });
+    const wallMs = this.#clock.wallMs();
+    const data = encodeCommand({ wallMs, clusterMs: wallMs - wallStartMs, idempotencyKey: null, body });
     const { events, result } = this.#fsm.apply({
       index: this.#fsm.state.index + 1,
       term: 1,
@@ -114,10 +114,10 @@ export class SimLeader {
   #receive(to: string, { key, incident, kind, severity, alerts }: Notification): DeliveryResult {
     const nowMs = this.#clock.nowMs();
     if (nowMs < this.#refusesUntilMs) return { kind: 'retry', reason: 'HTTP 503' };
-    const about = alerts.map(({ node, check, service, status, resolvedMs }) => ({
+    const about = alerts.map(({ node, check, service, status, resolvedWallMs }) => ({
       subject: subjectOf(node, check || service),
       status,
-      hasEnded: resolvedMs !== null,
+      hasEnded: resolvedWallMs !== null,
     }));
     if (!this.#keys.has(key))
       this.messages.push({ atS: Math.floor(nowMs / 1_000), to, incident, kind, severity, alerts: about });

@@ -10,7 +10,7 @@ test('after a quiet time and a crash of all servers, only the time without a lea
   await clock.settleFor(60_000);
   for (const server of servers) server.start();
   await clock.settleFor(40_000);
-  const query = { kind: 'node', name: 'a1', sinceMs: 0, dayStartsMs: [] } as const;
+  const query = { kind: 'node', name: 'a1', sinceWallMs: 0, dayStartsWallMs: [] } as const;
   const read = system.clients[0]!.api!.rpc.call('availability.read', query);
   await clock.settleFor(1_000);
   const { spans, figures } = await read;

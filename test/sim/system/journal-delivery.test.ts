@@ -52,5 +52,5 @@ test('a record that the servers refuse is reported, and does not block those aft
     { Check: '_agent_data', To: 'warning' },
   ]);
   expect(agent.api!.journalLength()).toBe(0);
-  expect(agent.api!.syncStatus().comparedAtMs).toBeGreaterThan(reportedMs);
+  expect(agent.api!.syncStatus().comparedAtWallMs).toBeGreaterThan(reportedMs);
 });

@@ -15,7 +15,7 @@ export const retryAfterMsMax = 900_000;
  * Only errors about the content are final. All others, such as a wrong token, end when an operator corrects the configuration or the
  * other side, and the notification is still needed then.
  */
-export function resultOf({ status, headers, excerpt }: Answer, nowMs: number): DeliveryResult {
+export function resultOf({ status, headers, excerpt }: Answer, nowWallMs: number): DeliveryResult {
   if (status >= 200 && status < 300) return { kind: 'delivered', detail: `HTTP ${status}` };
   if (status >= 300 && status < 400) {
     const reason = `HTTP ${status}: redirected${targetOf(headers.location)}, which is not followed; set the final URL`;
@@ -27,7 +27,7 @@ export function resultOf({ status, headers, excerpt }: Answer, nowMs: number): D
   const text = excerpt();
   const reason = text === '' ? `HTTP ${status}` : `HTTP ${status}: ${text}`;
   if (status === 400 || status === 422) return { kind: 'rejected', reason };
-  const afterMs = retryAfterMs(headers['retry-after'], nowMs);
+  const afterMs = retryAfterMs(headers['retry-after'], nowWallMs);
   return {
     kind: 'retry',
     reason,
@@ -75,8 +75,8 @@ function targetOf(location = ''): string {
 }
 
 /** The header has seconds, of Discord also with fractions, or a date. */
-function retryAfterMs(value: string | undefined, nowMs: number): number | null {
+function retryAfterMs(value: string | undefined, nowWallMs: number): number | null {
   if (value === undefined) return null;
-  const ms = /^\s*\d+(?:\.\d+)?\s*$/.test(value) ? Number(value) * 1_000 : Date.parse(value) - nowMs;
+  const ms = /^\s*\d+(?:\.\d+)?\s*$/.test(value) ? Number(value) * 1_000 : Date.parse(value) - nowWallMs;
   return Number.isNaN(ms) ? null : Math.min(Math.max(0, ms), retryAfterMsMax);
 }

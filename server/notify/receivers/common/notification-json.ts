@@ -30,8 +30,8 @@ function alertToJson(alert: Alert) {
     Name: alert.name,
     Status: alert.status,
     Output: alert.output,
-    Since: isoTime(alert.sinceMs),
-    Resolved: isoTime(alert.resolvedMs),
+    Since: isoTime(alert.sinceWallMs),
+    Resolved: isoTime(alert.resolvedWallMs),
     Labels: alert.labels,
     Offset: alert.offset,
   };

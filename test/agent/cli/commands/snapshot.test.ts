@@ -20,7 +20,7 @@ test('snapshot inspect rejects a file with a single flipped bit', async () => {
   const path = join(folder, 'a.snapshot');
   const membership = { voters: ['a'], outgoing: null, learners: [], addresses: {} };
   const meta = { index: 7, term: 2, membership, membershipIndex: 1 };
-  const offsets = { logId: 'log', firstOffset: 1, lastOffset: 9, timeMs: 0 };
+  const offsets = { logId: 'log', firstOffset: 1, lastOffset: 9, wallMs: 0 };
   const file = await new RealDisk().open(path, { create: true });
   const header = { meta, ...offsets, clusterId: 'c', nodeId: 'a' };
   await writeSnapshot(file, header, encodeState(viewState(emptyState('log'))));

@@ -31,7 +31,7 @@ function top(Output = '', address = '127.0.0.1') {
   const view = new TopView(data);
   view.press('2');
   const render = (columns = 80) =>
-    view.render({ columns, rows: 24, colors: true }, data.status.readAtMs).join('\n');
+    view.render({ columns, rows: 24, colors: true }, data.status.readAtWallMs).join('\n');
   const press = (...keys: string[]) => {
     render();
     for (const key of keys) expect(view.press(key)).toBe(true);

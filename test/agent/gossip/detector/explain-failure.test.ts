@@ -8,7 +8,7 @@ test('the evidence names the suspecting member, the probes, the confirmations an
   const { clock, addMember, core } = setup();
   const { number } = addMember('web');
   const probe = {
-    atMs: wallStartMs + 500,
+    atWallMs: wallStartMs + 500,
     address: '10.0.0.2:8301',
     timeoutMs: 500,
     intervalMs: 1_000,

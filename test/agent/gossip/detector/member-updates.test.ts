@@ -111,7 +111,7 @@ test('a suspicion without refutation times out, and the member can be declared f
   clock.runFor(120_000);
   const [suspicion] = timedOut;
   const evidence = {
-    atMs: 0,
+    atWallMs: 0,
     address: '',
     timeoutMs: 500,
     intervalMs: 500,

@@ -5,7 +5,7 @@ import { Suspicion } from '../../../../agent/gossip/detector/suspicion.ts';
 import { setup } from '../harness.ts';
 
 const evidence: ProbeEvidence = {
-  atMs: 0,
+  atWallMs: 0,
   address: '10.0.0.2:8301',
   timeoutMs: 500,
   intervalMs: 1_000,
@@ -77,7 +77,7 @@ test('a failed probe of our own adds evidence to a suspicion of other members', 
   suspicion.confirm('me', evidence);
   expect(suspicion.evidence).toBe(evidence);
   suspicion.confirm('x', null);
-  suspicion.confirm('me', { ...evidence, atMs: evidence.atMs + 1 });
+  suspicion.confirm('me', { ...evidence, atWallMs: evidence.atWallMs + 1 });
   expect(suspicion.evidence).toBe(evidence);
 });
 

@@ -13,7 +13,7 @@ test('a member has the state of Serf and of the failure detector combined', () =
     tags: { id: 'x' },
     state: 'suspect',
     incarnation: 4,
-    sinceMs: wallStartMs + 2_000,
+    sinceWallMs: wallStartMs + 2_000,
     vsn: [1, 5, 2, 2, 5, 5],
   });
   core.serfMembers.setStatus(number, 'leaving');

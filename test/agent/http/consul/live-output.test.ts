@@ -51,7 +51,7 @@ async function cluster(outputs: Record<string, string>, timesOutSoon = false) {
     const output = outputs[params.node];
     if (output === 'silence') return new Promise(() => {});
     if (output === undefined) throw new ExpectedError('NOT_FOUND', 'no connection');
-    return { outputs: { disk: { output, atMs: Date.UTC(2026, 10, 22, 4) } } };
+    return { outputs: { disk: { output, atWallMs: Date.UTC(2026, 10, 22, 4) } } };
   }) as FakeServer['call'];
   const read = async (path: string) => (await api.request(path)).json() as Check[];
   return { api, calls, read };

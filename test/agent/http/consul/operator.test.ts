@@ -105,7 +105,7 @@ test('PUT and POST transfer the leadership', async () => {
 });
 
 test('autopilot health has status 429 if a server is unhealthy', async () => {
-  const well = { state: 'alive', healthy: true, lastContactMs: 100, lastIndex: 7, stableSinceMs: 0 };
+  const well = { state: 'alive', healthy: true, lastContactMs: 100, lastIndex: 7, stableSinceWallMs: 0 };
   const answer = { failureTolerance: 0, servers: [{ ...entry, ...well }], term: 3 };
   const api = await startApi({ rpc: servers({ 'server.health': answer }).rpc });
   const good = await api.request('/v1/operator/autopilot/health');
@@ -129,7 +129,7 @@ test('autopilot health has status 429 if a server is unhealthy', async () => {
     healthy: false,
     lastContactMs: -1,
     lastIndex: 0,
-    stableSinceMs: 0,
+    stableSinceWallMs: 0,
   };
   const unhealthy = { ...answer, servers: [...answer.servers, failed] };
   const off = await startApi({ rpc: servers({ 'server.health': unhealthy }).rpc });
@@ -139,7 +139,7 @@ test('autopilot health has status 429 if a server is unhealthy', async () => {
 });
 
 test('the autopilot state names the leader and the voters', async () => {
-  const well = { state: 'alive', healthy: true, lastContactMs: 0, lastIndex: 7, stableSinceMs: 0 };
+  const well = { state: 'alive', healthy: true, lastContactMs: 0, lastIndex: 7, stableSinceWallMs: 0 };
   const list = [
     { ...entry, ...well },
     { ...learner, ...well },

@@ -13,7 +13,7 @@ const header = {
   logId: 'log-1',
   firstOffset: 1,
   lastOffset: 9,
-  timeMs: 0,
+  wallMs: 0,
   clusterId: 'c',
   nodeId: 'a',
 };

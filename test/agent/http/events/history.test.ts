@@ -9,17 +9,23 @@ test('history has the changes and the uptime', async () => {
   const api = await startApi({ clock: { ...realClock, wallMs: () => nowMs } });
   api.server.history = {
     spans: [
-      { status: 'passing', fromMs: nowMs - 10 * hour, toMs: nowMs - 4 * hour, offset: 0, output: '' },
-      { status: 'critical', fromMs: nowMs - 4 * hour, toMs: nowMs - 2 * hour, offset: 8, output: 'refused' },
-      { status: 'pending', fromMs: nowMs - 2 * hour, toMs: nowMs - hour, offset: 9, output: '' },
-      { status: 'passing', fromMs: nowMs - hour, toMs: null, offset: 10, output: 'ok' },
+      { status: 'passing', fromWallMs: nowMs - 10 * hour, toWallMs: nowMs - 4 * hour, offset: 0, output: '' },
+      {
+        status: 'critical',
+        fromWallMs: nowMs - 4 * hour,
+        toWallMs: nowMs - 2 * hour,
+        offset: 8,
+        output: 'refused',
+      },
+      { status: 'pending', fromWallMs: nowMs - 2 * hour, toWallMs: nowMs - hour, offset: 9, output: '' },
+      { status: 'passing', fromWallMs: nowMs - hour, toWallMs: null, offset: 10, output: 'ok' },
     ],
     changes: 3,
     upMs: 7 * hour,
     knownMs: 9 * hour,
-    untilMs: nowMs,
-    statusSinceMs: nowMs - hour,
-    leaderless: [{ fromMs: nowMs - 8 * hour, toMs: nowMs - 7 * hour }],
+    untilWallMs: nowMs,
+    statusSinceWallMs: nowMs - hour,
+    leaderless: [{ fromWallMs: nowMs - 8 * hour, toWallMs: nowMs - 7 * hour }],
     truncated: false,
   };
   const response = await api.request('/v1/events/history?node=web-1&check=http&since=10h');

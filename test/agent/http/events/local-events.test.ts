@@ -14,7 +14,7 @@ function receive(api: TestApi, node: string, check: string, output = ''): void {
     to: 'critical',
     cause: 'check',
     output,
-    observedAtMs: 0,
+    observedAtWallMs: 0,
     omitted: 0,
   })!;
   api.localEvents.receiveUserEvent({ name: checkEventName, payload, ltime: 1, coalesce: false });

@@ -11,7 +11,11 @@ async function endOf(name: CertificateName, settings: Partial<TlsSettings>) {
   const target = { host: 'localhost', port: await httpsServer(name, () => {}) };
   const tls = { ...trustTestCa, caFile: tlsFile('root.pem'), ...settings };
   const { certificate } = await dialer.tcp({ target, tls, timeoutMs: 5_000, needsCertificate: true });
-  return { ...certificate, validToMs: undefined, year: new Date(certificate!.validToMs).getUTCFullYear() };
+  return {
+    ...certificate,
+    validToWallMs: undefined,
+    year: new Date(certificate!.validToWallMs).getUTCFullYear(),
+  };
 }
 
 test('an intermediate certificate that expires before the server certificate counts', async () => {

@@ -240,7 +240,7 @@ test('certificates are verified for the host of the URL and returned', async () 
   const good = await httpsServer('good', (_request, response) => response.end('ok'));
   const answer = await get(`https://localhost:${good}/`, { tls: trustTestCa });
   expect(answer.certificate).toMatchObject({ subject: 'localhost' });
-  expect(answer.certificate!.validToMs).toBeGreaterThan(Date.parse('2100-01-01'));
+  expect(answer.certificate!.validToWallMs).toBeGreaterThan(Date.parse('2100-01-01'));
   expect((await get(`https://127.0.0.1:${good}/`, { tls: trustTestCa })).status).toBe(200);
   expect(
     (await get(`https://127.0.0.1:${good}/`, { tls: { ...trustTestCa, serverName: 'good.test' } })).status,

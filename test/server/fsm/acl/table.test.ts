@@ -75,8 +75,8 @@ test('an update keeps the secret, the time of creation and the expiry', () => {
   expect(harness.fsm.state.acl.tokens.get(idOf(1))).toMatchObject({
     secretHash: hashSecret('secret 1'),
     description: 'new',
-    createdMs: startMs + 1_000,
-    expiresMs: startMs + 61_000,
+    createdWallMs: startMs + 1_000,
+    expiresWallMs: startMs + 61_000,
   });
 });
 
@@ -102,7 +102,7 @@ test('an expired token is removed with the next change', () => {
 test('a wall clock that is ahead deletes no token', () => {
   putToken(1, { expiresInMs: 60_000 }, true);
   putToken(1, { description: 'changed' }, false);
-  harness.timeMs += 86_400_000;
+  harness.wallMs += 86_400_000;
   expect(putToken(1, {}, false)).toMatch(/Cannot find token/);
   expect(harness.fsm.state.acl.tokens.has(idOf(1))).toBe(true);
   expect(putToken(1, {}, true)).toBeUndefined();

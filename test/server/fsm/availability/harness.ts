@@ -13,12 +13,12 @@ export class AvailabilityHarness extends ProblemsHarness {
   #term = 0;
 
   get now(): Now {
-    return { wallMs: this.timeMs, elapsedMs: this.elapsedMs, leaderlessSinceMs: null };
+    return { wallMs: this.wallMs, clusterMs: this.clusterMs, leaderlessSinceWallMs: null };
   }
 
   pass(seconds: number): void {
-    this.timeMs += seconds * 1_000;
-    this.elapsedMs += seconds * 1_000;
+    this.wallMs += seconds * 1_000;
+    this.clusterMs += seconds * 1_000;
   }
 
   fail(node: string): void {
@@ -31,7 +31,7 @@ export class AvailabilityHarness extends ProblemsHarness {
     });
   }
 
-  elect(leaderlessSinceMs: number): void {
+  elect(leaderlessSinceWallMs: number): void {
     this.#term += 1;
     this.apply({
       kind: 'leader.elected',
@@ -39,7 +39,7 @@ export class AvailabilityHarness extends ProblemsHarness {
       node: 's1',
       nodeId: 'id-s1',
       term: this.#term,
-      leaderlessSinceMs,
+      leaderlessSinceWallMs,
     });
   }
 
@@ -69,21 +69,21 @@ export class AvailabilityHarness extends ProblemsHarness {
   }
 
   read(name = 'shop', kind: SubjectKind = 'service', now = this.now) {
-    return readAvailability(this.fsm.state, { kind, name, sinceMs: 0, dayStartsMs: [] }, now);
+    return readAvailability(this.fsm.state, { kind, name, sinceWallMs: 0, dayStartsWallMs: [] }, now);
   }
 
   /** Each status with its length in seconds, such as `passing 60`. */
   spans(name = 'shop', kind: SubjectKind = 'service', now = this.now): string[] {
-    const { spans, untilMs } = this.read(name, kind, now);
+    const { spans, untilWallMs } = this.read(name, kind, now);
     return spans.map(
-      ({ status, fromMs }, at) =>
-        `${status || 'unknown'} ${((spans[at + 1]?.fromMs ?? untilMs) - fromMs) / 1_000}`,
+      ({ status, fromWallMs }, at) =>
+        `${status || 'unknown'} ${((spans[at + 1]?.fromWallMs ?? untilWallMs) - fromWallMs) / 1_000}`,
     );
   }
 
   report(query: Partial<ReportQuery> = {}, access = fullAccess) {
     const all = { kind: '', names: [], text: '', offset: 0, limit: null, withIncidents: false } as const;
-    const whole = { ...all, sinceMs: 0, untilMs: null, dayStartsMs: [], ...query };
+    const whole = { ...all, sinceWallMs: 0, untilWallMs: null, dayStartsWallMs: [], ...query };
     return runAtOnce(readReport(() => [this.fsm.state, this.now], whole, access));
   }
 }

@@ -60,7 +60,7 @@ function change(host: Host, slot: number, random: SeededRandom): object[] {
 /** `rate`: the chance that something happens to a host in a quarter of an hour. */
 function run(random: SeededRandom, days: number, rate: number) {
   const cluster = new AvailabilityHarness();
-  cluster.timeMs = beginMs;
+  cluster.wallMs = beginMs;
   const hosts = ['web-1', 'web-2'].map(
     (name): Host => ({ name, isFailed: false, isInMaintenance: false, check: null, id: '', waiting: [] }),
   );
@@ -136,7 +136,7 @@ function expected(slots: readonly string[], from: number, until: number) {
 }
 
 function figuresOf(cluster: AvailabilityHarness, from: number, until: number) {
-  const period = { sinceMs: beginMs + from * slotMs, untilMs: beginMs + until * slotMs };
+  const period = { sinceWallMs: beginMs + from * slotMs, untilWallMs: beginMs + until * slotMs };
   return cluster.report({ kind: 'service', ...period }).rows[0]?.figures ?? expected([], 0, 0);
 }
 

@@ -41,7 +41,7 @@ test('a service is down since its only host has failed, and so is the host', () 
   const cluster = shop();
   cluster.fail('web-1');
   cluster.pass(40);
-  expect(cluster.read()).toMatchObject({ status: 'critical', statusSinceMs: startMs + 60_000 });
+  expect(cluster.read()).toMatchObject({ status: 'critical', statusSinceWallMs: startMs + 60_000 });
   for (const { figures } of cluster.report().rows)
     expect(figures).toMatchObject({ upMs: 60_000, downMs: 40_000, incidents: 1, isOngoing: true });
 });
@@ -57,7 +57,7 @@ test('a host that was shut down and its instances are down until it is retired, 
     { name: 'shop', isRemoved: true, figures, incidents: [{ downMs: 30_000, end: 'removed' }] },
     { name: 'web-1', isRemoved: true, figures },
   ]);
-  expect(cluster.report({ sinceMs: startMs + 90_000 }).rows).toEqual([]);
+  expect(cluster.report({ sinceWallMs: startMs + 90_000 }).rows).toEqual([]);
 });
 
 test('a shutdown in maintenance is no down time', () => {
@@ -140,13 +140,13 @@ test('an outage across the end of a period counts in both, and its recovery in t
   outage(cluster, 100);
   const figuresOf = (query: object) => cluster.report({ kind: 'service', ...query }).rows[0]!.figures;
   const borderMs = startMs + 90_000;
-  expect(figuresOf({ untilMs: borderMs })).toMatchObject({
+  expect(figuresOf({ untilWallMs: borderMs })).toMatchObject({
     downMs: 30_000,
     incidents: 1,
     recovered: 0,
     isOngoing: true,
   });
-  expect(figuresOf({ sinceMs: borderMs })).toMatchObject({
+  expect(figuresOf({ sinceWallMs: borderMs })).toMatchObject({
     downMs: 70_000,
     incidents: 1,
     recoveryMs: 100_000,
@@ -155,9 +155,9 @@ test('an outage across the end of a period counts in both, and its recovery in t
 
 test('an absence that is logged late is down time, and the rest of the time without a leader is unknown', () => {
   const cluster = shop();
-  const lostMs = cluster.timeMs;
+  const lostMs = cluster.wallMs;
   cluster.pass(300);
-  expect(cluster.spans('shop', 'service', { ...cluster.now, leaderlessSinceMs: lostMs })).toEqual([
+  expect(cluster.spans('shop', 'service', { ...cluster.now, leaderlessSinceWallMs: lostMs })).toEqual([
     'passing 60',
     'unknown 300',
   ]);
@@ -168,8 +168,8 @@ test('an absence that is logged late is down time, and the rest of the time with
     kind: 'node.absence',
     v: 1,
     ...absence,
-    goneMs: lostMs + 100_000,
-    returnedMs: lostMs + 250_000,
+    goneWallMs: lostMs + 100_000,
+    returnedWallMs: lostMs + 250_000,
   });
   for (const spans of [cluster.spans(), cluster.spans('web-1', 'node')])
     expect(spans).toEqual(['passing 60', 'unknown 100', 'critical 150', 'unknown 50', 'passing 30']);
@@ -198,28 +198,28 @@ test('an outage of 500 instances is found although their agents report it one af
 test('a clock that jumps forward by two years and is corrected deletes nothing and leaves no trace', () => {
   const cluster = shop();
   outage(cluster, 15);
-  cluster.timeMs += 730 * day * 1_000;
+  cluster.wallMs += 730 * day * 1_000;
   for (let n = 0; n < 600; n++) outage(cluster, 1);
-  cluster.timeMs -= 730 * day * 1_000;
+  cluster.wallMs -= 730 * day * 1_000;
   outage(cluster, 5);
   expect(cluster.spans().slice(0, 2)).toEqual(['passing 60', 'critical 15']);
-  expect(cluster.read().spans[0]!.fromMs).toBe(startMs);
+  expect(cluster.read().spans[0]!.fromWallMs).toBe(startMs);
   expect(cluster.read().figures).toMatchObject({ downMs: 620_000, incidents: 602, unknownMs: 0 });
 });
 
 test('a clock that is in 1970 for some time moves no period, and hides no outage', () => {
   const cluster = shop();
-  cluster.timeMs -= startMs;
+  cluster.wallMs -= startMs;
   outage(cluster, 15);
-  cluster.timeMs += startMs;
+  cluster.wallMs += startMs;
   outage(cluster, 5);
   expect(cluster.spans()).toEqual(['passing 60', 'critical 15', 'passing 60', 'critical 5', 'passing 60']);
-  expect(cluster.read().spans[0]!.fromMs).toBe(startMs);
+  expect(cluster.read().spans[0]!.fromWallMs).toBe(startMs);
 });
 
 test('time in which no server ran is unknown, also before the first command after it', () => {
   const cluster = shop();
-  cluster.timeMs += 3_600_000;
+  cluster.wallMs += 3_600_000;
   expect(cluster.read().figures).toMatchObject({ upMs: 60_000, unknownMs: 3_600_000 });
   outage(cluster, 15);
   expect(cluster.spans()).toEqual(['passing 60', 'unknown 3600', 'critical 15', 'passing 60']);
@@ -251,13 +251,13 @@ test('a new cluster gets the past from snapshots in any order, and keeps its own
   const newer = old.save();
   for (const snapshots of [[newer], [older, newer], [newer, older, newer]]) {
     const cluster = new AvailabilityHarness();
-    cluster.timeMs = old.timeMs + 1_000_000;
+    cluster.wallMs = old.wallMs + 1_000_000;
     cluster.register('web-1', 'a', 'passing');
     outage(cluster, 5);
     for (const snapshot of snapshots) cluster.restore(snapshot);
     cluster.loadOwnSnapshot();
     expect(cluster.spans()).toEqual([...old.spans(), 'unknown 1000', 'critical 5', 'passing 60']);
-    expect(cluster.report().recordedSinceMs).toBe(startMs);
+    expect(cluster.report().recordedSinceWallMs).toBe(startMs);
     expect(cluster.read('gone', 'node').figures).toMatchObject({ downMs: 75_000, unknownMs: 0 });
   }
 });

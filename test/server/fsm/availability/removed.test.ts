@@ -16,7 +16,7 @@ test('a report says when removed nodes were forgotten, and they do not displace 
   cluster.loadOwnSnapshot();
   expect(cluster.report({ names: ['shop', 'job-0', 'job-1'] })).toMatchObject({
     rows: [{ name: 'shop' }, { name: 'job-1' }],
-    forgottenUntilMs: startMs + 61_000,
+    forgottenUntilWallMs: startMs + 61_000,
   });
   cluster.pass(402 * 86_400);
   cluster.apply({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: true });

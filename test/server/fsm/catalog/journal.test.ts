@@ -72,16 +72,28 @@ test('writing an equal row changes no index and emits no event', () => {
 test('a check has the current name and tags of its service', () => {
   const harness = new FsmHarness();
   harness.journal('web-1', [
-    { kind: 'service.put', revision: 1, observedAtMs: startMs, service: serviceOf('shop', { tags: ['v1'] }) },
+    {
+      kind: 'service.put',
+      revision: 1,
+      observedAtWallMs: startMs,
+      service: serviceOf('shop', { tags: ['v1'] }),
+    },
     put(2, checkOf('shop-http', { serviceId: 'shop' })),
   ]);
   expect(harness.newEvents()).toEqual(['node.joined >alive', 'service.registered >', 'check.added >passing']);
   harness.journal('web-1', [
-    { kind: 'service.put', revision: 3, observedAtMs: startMs, service: serviceOf('shop', { tags: ['v2'] }) },
+    {
+      kind: 'service.put',
+      revision: 3,
+      observedAtWallMs: startMs,
+      service: serviceOf('shop', { tags: ['v2'] }),
+    },
   ]);
   const check = harness.fsm.state.catalog.check('web-1', 'shop-http');
   expect(check).toMatchObject({ serviceName: 'shop', serviceTags: ['v2'], modifyIndex: 2 });
-  harness.journal('web-1', [{ kind: 'service.remove', revision: 4, observedAtMs: startMs, service: 'shop' }]);
+  harness.journal('web-1', [
+    { kind: 'service.remove', revision: 4, observedAtWallMs: startMs, service: 'shop' },
+  ]);
   expect(harness.fsm.state.catalog.check('web-1', 'shop-http')).toBeUndefined();
   expect(harness.newEvents()).toEqual(['service.deregistered >']);
 });
@@ -97,7 +109,7 @@ test('maintenance events have the reason', () => {
   harness.journal('web-1', [put(1, checkOf('_node_maintenance', { status: 'critical' })), put(2, row)]);
   expect(harness.events.at(-1)).toMatchObject({ Service: 'shop', Output: 'new disks', Cause: 'maintenance' });
   harness.journal('web-1', [
-    { kind: 'check.remove', revision: 3, observedAtMs: startMs, check: '_service_maintenance:shop' },
+    { kind: 'check.remove', revision: 3, observedAtWallMs: startMs, check: '_service_maintenance:shop' },
   ]);
   expect(harness.newEvents()).toEqual([
     'node.joined >alive',
@@ -113,9 +125,9 @@ test('an agent cannot write rows of the leader', () => {
   harness.newEvents();
   harness.journal('web-1', [
     turned(1, 'serfHealth', 'critical'),
-    { kind: 'check.remove', revision: 2, observedAtMs: startMs, check: 'serfHealth' },
+    { kind: 'check.remove', revision: 2, observedAtWallMs: startMs, check: 'serfHealth' },
     put(3, checkOf('serfHealth', { status: 'critical' })),
-    { kind: 'service.put', revision: 4, observedAtMs: startMs, service: serviceOf('consul') },
+    { kind: 'service.put', revision: 4, observedAtWallMs: startMs, service: serviceOf('consul') },
   ]);
   expect(harness.newEvents()).toEqual([]);
   expect(harness.fsm.state.catalog.check('web-1', 'serfHealth')?.status).toBe('passing');
@@ -139,11 +151,11 @@ test('a status change of a removed check is still an event', () => {
 test('dropped records and agent notices are events', () => {
   const harness = new FsmHarness();
   harness.journal('web-1', [
-    { kind: 'lost', revision: 1, observedAtMs: startMs, count: 12, sinceMs: startMs - 5000 },
+    { kind: 'lost', revision: 1, observedAtWallMs: startMs, count: 12, sinceWallMs: startMs - 5000 },
     {
       kind: 'event',
       revision: 2,
-      observedAtMs: startMs,
+      observedAtWallMs: startMs,
       event: 'security.rejected',
       output: '40 packets',
       evidence: { top: ['10.9.9.9'] },
@@ -164,7 +176,13 @@ test.each([
   const harness = new FsmHarness();
   const before = Array.from({ length: held }, (__, index) => turned(index + 1, 'http', 'passing'));
   harness.journal('web-1', before);
-  const gap = { kind: 'lost', revision: 10, observedAtMs: startMs, count: 7, sinceMs: startMs } as const;
+  const gap = {
+    kind: 'lost',
+    revision: 10,
+    observedAtWallMs: startMs,
+    count: 7,
+    sinceWallMs: startMs,
+  } as const;
   harness.journal('web-1', [gap]);
   harness.journal('web-1', [gap]);
   expect(harness.events.filter((event) => event.Kind === 'journal.lost')).toHaveLength(times);

@@ -134,7 +134,7 @@ test('after init nobody can bootstrap access control, and a second init brings n
 
 test('an unknown or expired token, or one of another role, enrolls nothing', () => {
   const cluster = new Cluster();
-  cluster.addToken('old', { expiresMs: startMs });
+  cluster.addToken('old', { expiresWallMs: startMs });
   expect(cluster.enroll('web-1', { secret: 'guess' })).toContain('do not know this join token');
   expect(cluster.enroll('web-1', { secret: 'old' })).toContain('expired at 2026-11-22T03:12:00Z');
   expect(cluster.enroll('web-1', { role: 'server' })).toContain('is for the role client');

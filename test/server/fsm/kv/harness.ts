@@ -44,7 +44,7 @@ export class KvHarness extends FsmHarness {
 
   /** Lets the time pass, and then does what the leader does when a wait has to start or is over. */
   wait(seconds: number): void {
-    this.elapsedMs += (seconds - 1) * 1_000;
+    this.clusterMs += (seconds - 1) * 1_000;
     this.expire([]);
   }
 

@@ -124,7 +124,7 @@ test('a shutdown does not end a session with only a TTL before that, but `force-
 test('a deregistered service ends the sessions of its checks', () => {
   const harness = started();
   harness.journal('db-1', [
-    { kind: 'service.put', revision: 2, observedAtMs: startMs, service: serviceOf('shop') },
+    { kind: 'service.put', revision: 2, observedAtWallMs: startMs, service: serviceOf('shop') },
     put(3, checkOf('http', { serviceId: 'shop' })),
   ]);
   harness.hold('shop', { serviceChecks: ['http'] });
@@ -135,7 +135,7 @@ test('a deregistered service ends the sessions of its checks', () => {
 test('a failure that is written late ends only the sessions from before it', () => {
   const harness = new KvHarness();
   harness.hold('before');
-  const goneMs = harness.timeMs + 100;
+  const goneWallMs = harness.wallMs + 100;
   harness.hold('after');
   const { node, nodeId } = identityOf('db-1');
   harness.commit({
@@ -144,8 +144,8 @@ test('a failure that is written late ends only the sessions from before it', () 
     node,
     nodeId,
     state: 'failed',
-    goneMs,
-    returnedMs: goneMs + 500,
+    goneWallMs,
+    returnedWallMs: goneWallMs + 500,
     evidence: null,
   });
   expect(harness.ends()).toEqual(['before probe (node.failed)']);
@@ -238,7 +238,7 @@ test('a new leader whose time of the cluster is ahead shortens neither a lock de
   harness.commit({ kind: 'session.destroy', v: 1, id: 'serf' });
   leave(harness);
   harness.beginTerm();
-  harness.elapsedMs += 3_600_000;
+  harness.clusterMs += 3_600_000;
   expect(harness.acquire('serf', 'B')).toBe(false);
   harness.wait(1);
   harness.wait(13);

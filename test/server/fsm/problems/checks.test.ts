@@ -76,7 +76,7 @@ test('the start period applies again after a reboot, whatever the wall clock doe
   const cluster = new ProblemsHarness();
   cluster.addCheck('web', 'db', { definition: { StartPeriodMs: 120_000 } });
   cluster.set('web', 'db', 'critical', { sinceRestartMs: 10_000 });
-  cluster.timeMs -= 3_600_000;
+  cluster.wallMs -= 3_600_000;
   cluster.wait(109);
   expect(cluster.lasting()).toEqual([]);
   cluster.wait(1);

@@ -9,14 +9,14 @@ import { listProblems } from '../../../../server/fsm/problems/list.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
 import { checkOf, FsmHarness, identityOf, serviceOf } from '../../fsm-harness.ts';
 
-type Untimed<Draft> = Draft extends unknown ? Omit<Draft, 'observedAtMs'> : never;
+type Untimed<Draft> = Draft extends unknown ? Omit<Draft, 'observedAtWallMs'> : never;
 
 export class ProblemsHarness extends FsmHarness {
   settings: AgentIdentity['settings'];
 
   apply(body: CommandBody): void {
-    this.timeMs -= 1_000;
-    this.elapsedMs -= 1_000;
+    this.wallMs -= 1_000;
+    this.clusterMs -= 1_000;
     this.commit(body);
   }
 
@@ -25,7 +25,7 @@ export class ProblemsHarness extends FsmHarness {
     const records = drafts.map((draft, at) => ({
       ...draft,
       revision: last + at + 1,
-      observedAtMs: this.timeMs - (draft.ageMs ?? 0),
+      observedAtWallMs: this.wallMs - (draft.ageMs ?? 0),
     }));
     const identity = { ...identityOf(node), ...(this.settings && { settings: this.settings }) };
     this.apply({ kind: 'journal', v: 1, identity, journalId: 'j', records });
@@ -64,8 +64,8 @@ export class ProblemsHarness extends FsmHarness {
 
   wait(seconds: number): void {
     for (let second = 0; second < seconds; second++) {
-      this.timeMs += 1_000;
-      this.elapsedMs += 1_000;
+      this.wallMs += 1_000;
+      this.clusterMs += 1_000;
       const command = dueCommand(this.fsm.state, this);
       if (command !== null) this.apply(command);
     }

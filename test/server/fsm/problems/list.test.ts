@@ -60,7 +60,7 @@ test('leaving out the ended problems does not change why an open one is not noti
   for (let step = 0; step < 1_500; step++) {
     randomStep(cluster, step);
     const { state } = cluster.fsm;
-    const now = { elapsedMs: cluster.elapsedMs, wallMs: cluster.timeMs };
+    const now = { clusterMs: cluster.clusterMs, wallMs: cluster.wallMs };
     const [short, whole] = [listOpenProblems, listProblems].map((list) => {
       const problems = list(state, now);
       const explain = notificationsOf(state, problems, config, now);

@@ -11,8 +11,8 @@ const hourMs = 3_600_000;
 const any = { node: '', service: '', check: '', tag: '', labels: {} };
 
 function silenceOf(fields: Partial<Silence>): Silence {
-  const startMs = Date.parse('2026-03-01T00:00:00Z');
-  const silence = { id: 's1', by: 'ann', reason: 'backup', match: any, startMs, durationMs: 2 * hourMs };
+  const startWallMs = Date.parse('2026-03-01T00:00:00Z');
+  const silence = { id: 's1', by: 'ann', reason: 'backup', match: any, startWallMs, durationMs: 2 * hourMs };
   return { ...silence, recurring: null, ...fields };
 }
 
@@ -27,13 +27,13 @@ test('a silence applies from its start until its end', () => {
   expect(activeAt(silence, '2026-03-01T00:00:00Z')).toBe('2026-03-01T02:00:00.000Z');
   expect(activeAt(silence, '2026-03-01T02:00:00Z')).toBeNull();
   expect(statusOf(silence, Date.parse('2026-02-28T00:00:00Z'))).toMatchObject({
-    activeUntilMs: null,
-    nextMs: silence.startMs,
+    activeUntilWallMs: null,
+    nextWallMs: silence.startWallMs,
   });
 });
 
 test('a recurring silence follows the clock of its time zone, also when daylight saving time begins', () => {
-  const recurring = { cron: '0 3 * * *', timezone: 'Europe/Berlin', endMs: null };
+  const recurring = { cron: '0 3 * * *', timezone: 'Europe/Berlin', endWallMs: null };
   const silence = silenceOf({ recurring });
   expect(activeAt(silence, '2026-03-28T02:00:00Z')).toBe('2026-03-28T04:00:00.000Z');
   expect(activeAt(silence, '2026-03-28T01:59:59Z')).toBeNull();
@@ -43,24 +43,30 @@ test('a recurring silence follows the clock of its time zone, also when daylight
 });
 
 test('a recurring silence does not begin before its start or at its end', () => {
-  const startMs = Date.parse('2026-03-02T00:00:00Z');
-  const endMs = Date.parse('2026-03-03T03:00:00Z');
-  const silence = silenceOf({ startMs, recurring: { cron: '0 3 * * *', timezone: 'UTC', endMs } });
+  const startWallMs = Date.parse('2026-03-02T00:00:00Z');
+  const endWallMs = Date.parse('2026-03-03T03:00:00Z');
+  const silence = silenceOf({ startWallMs, recurring: { cron: '0 3 * * *', timezone: 'UTC', endWallMs } });
   expect(activeAt(silence, '2026-03-01T03:30:00Z')).toBeNull();
   expect(activeAt(silence, '2026-03-02T03:30:00Z')).toBe('2026-03-02T05:00:00.000Z');
   expect(activeAt(silence, '2026-03-03T03:30:00Z')).toBeNull();
-  expect(statusOf(silence, Date.parse('2026-03-02T04:00:00Z')).nextMs).toBeNull();
+  expect(statusOf(silence, Date.parse('2026-03-02T04:00:00Z')).nextWallMs).toBeNull();
 });
 
 test('a recurring silence may begin at the time of its start', () => {
-  const startMs = Date.parse('2026-03-02T03:00:00Z');
-  const silence = silenceOf({ startMs, recurring: { cron: '0 3 * * *', timezone: 'UTC', endMs: null } });
+  const startWallMs = Date.parse('2026-03-02T03:00:00Z');
+  const silence = silenceOf({
+    startWallMs,
+    recurring: { cron: '0 3 * * *', timezone: 'UTC', endWallMs: null },
+  });
   expect(activeAt(silence, '2026-03-02T03:00:00Z')).toBe('2026-03-02T05:00:00.000Z');
 });
 
 test('the leader determines which recurring silences apply, also after changes and when its clock is set back', () => {
-  const daily = silenceOf({ id: 'daily', recurring: { cron: '0 3 * * *', timezone: 'UTC', endMs: null } });
-  const late = silenceOf({ id: 'late', recurring: { cron: '0 4 * * *', timezone: 'UTC', endMs: null } });
+  const daily = silenceOf({
+    id: 'daily',
+    recurring: { cron: '0 3 * * *', timezone: 'UTC', endWallMs: null },
+  });
+  const late = silenceOf({ id: 'late', recurring: { cron: '0 4 * * *', timezone: 'UTC', endWallMs: null } });
   const recurring = new RecurringSilences();
   let silences = new Map([daily, late, silenceOf({ id: 'once' })].map((each) => [each.id, each]));
   const at = (time: string) => recurring.at(silences, Date.parse(`2026-03-02T${time}Z`));

@@ -5,25 +5,33 @@ import { FsmHarness, startMs } from '../../fsm-harness.ts';
 
 function put(harness: FsmHarness, id: string, fields: Partial<SilenceDraft> = {}) {
   const match = { node: 'web-*', service: '', check: '', tag: '', labels: {} };
-  const silence = { id, by: 'ann', reason: 'test', match, startMs: null, durationMs: 5_000, recurring: null };
+  const silence = {
+    id,
+    by: 'ann',
+    reason: 'test',
+    match,
+    startWallMs: null,
+    durationMs: 5_000,
+    recurring: null,
+  };
   return harness.commit({ kind: 'silence.put', v: 1, silence: { ...silence, ...fields } });
 }
 
 test('a silence without a start begins at the time of its command, and is part of a snapshot', () => {
   const harness = new FsmHarness();
   put(harness, 'a');
-  put(harness, 'b', { startMs: 5 });
+  put(harness, 'b', { startWallMs: 5 });
   harness.commit({ kind: 'silence.remove', v: 1, id: 'b' });
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(harness.fsm.state))) builder.addPiece(piece);
   expect([...builder.finish().silences.values()]).toEqual([
-    expect.objectContaining({ id: 'a', startMs: startMs + 1_000 }),
+    expect.objectContaining({ id: 'a', startWallMs: startMs + 1_000 }),
   ]);
 });
 
 test('a silence that is over makes room for a new one, but a recurring one does not', () => {
   const harness = new FsmHarness();
-  put(harness, 'weekly', { recurring: { cron: '0 3 * * 0', timezone: 'UTC', endMs: null } });
+  put(harness, 'weekly', { recurring: { cron: '0 3 * * 0', timezone: 'UTC', endWallMs: null } });
   put(harness, 'over');
   for (let i = 2; i < silencesMax; i++) put(harness, `long-${i}`, { durationMs: 1e9 });
   expect(put(harness, 'new', { durationMs: 1e9 }).error).toBeNull();

@@ -7,8 +7,8 @@ function outcomeAt(index: number) {
   return { index, offset: 0, error: null, kind: 'sync' };
 }
 
-function keep(sessions: IdempotencyKeys, key: string, elapsedMs: number): void {
-  sessions.add({ idempotencyKey: { client: 'deploy', key }, elapsedMs, result: outcomeAt(elapsedMs) });
+function keep(sessions: IdempotencyKeys, key: string, clusterMs: number): void {
+  sessions.add({ idempotencyKey: { client: 'deploy', key }, clusterMs, result: outcomeAt(clusterMs) });
 }
 
 test('a result is stored for 24 hours', () => {

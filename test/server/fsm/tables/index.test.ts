@@ -24,7 +24,12 @@ import { operatorSettings } from '../operator-settings.ts';
 function filled(): FsmHarness {
   const harness = new FsmHarness();
   restore(harness, harness.fsm.state);
-  const service = { kind: 'service.put', revision: 1, observedAtMs: 0, service: serviceOf('shop') } as const;
+  const service = {
+    kind: 'service.put',
+    revision: 1,
+    observedAtWallMs: 0,
+    service: serviceOf('shop'),
+  } as const;
   harness.journal('web-1', [service, put(2, checkOf('http'))]);
   harness.failed('web-1');
   harness.journal('db-1', [
@@ -68,7 +73,7 @@ function filled(): FsmHarness {
     node: 's1',
     nodeId: 'id-s1',
     term: 1,
-    leaderlessSinceMs: 1,
+    leaderlessSinceWallMs: 1,
   });
   harness.commit({ kind: 'server.ban', v: 1, id: 'id-s2', banned: true });
   harness.commit({
@@ -91,7 +96,7 @@ function filled(): FsmHarness {
     scope: '',
     hasEnded: false,
     number: 1,
-    notifiedMs: 0,
+    notifiedClusterMs: 0,
     members: [],
   };
   harness.commit({ kind: 'notify.save', v: 1, put: [['incident/ops/1', incident]], remove: [] });
@@ -103,12 +108,12 @@ function filled(): FsmHarness {
     durationMs: 1,
     index: 1,
     term: 1,
-    endMs: 1,
+    endClusterMs: 1,
     nodeId: 'id-db-3',
     offset: 1,
   });
   // It would take 10,000 removed nodes.
-  harness.fsm.state.tracks.node.forgottenMs = 1;
+  harness.fsm.state.tracks.node.forgottenRecordedMs = 1;
   harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });
   const staged = { ...emptyState('log'), keys: harness.fsm.state.keys };
   harness.commit({ kind: 'restore.piece', v: 1, id: 'next', number: 1, records: bytesOf(staged) });
@@ -211,14 +216,15 @@ function moved(): { before: State; after: State } {
 
 test('a snapshot with rows that are older than its cluster can be restored', () => {
   const { after } = moved();
-  expect(after.nodeExits.get('web-1')!.elapsedMs).toBeLessThan(0);
+  expect(after.nodeExits.get('web-1')!.clusterMs).toBeLessThan(0);
   restore(new FsmHarness(), after);
 });
 
 test('a token has the same time left in the cluster that restores it', () => {
   const { before, after } = moved();
-  const leftMs = ({ acl, elapsedMs }: State) =>
-    [...acl.tokens.values()].find(({ expiresMs }) => expiresMs !== null)!.expiresElapsedMs! - elapsedMs;
+  const leftMs = ({ acl, clusterMs }: State) =>
+    [...acl.tokens.values()].find(({ expiresWallMs }) => expiresWallMs !== null)!.expiresClusterMs! -
+    clusterMs;
   expect(leftMs(before)).toBeGreaterThan(0);
   expect(leftMs(after)).toBe(leftMs(before));
 });

@@ -94,8 +94,8 @@ test('a restore continues from a snapshot that was taken in the middle', () => {
   const builder = new StateBuilder();
   for (const part of encodeState(viewState(harness.fsm.state))) builder.addPiece(part);
   other.fsm.replace(builder.finish());
-  other.timeMs = harness.timeMs;
-  other.elapsedMs = harness.elapsedMs;
+  other.wallMs = harness.wallMs;
+  other.clusterMs = harness.clusterMs;
   for (const one of [harness, other]) {
     one.commit(piece('r', pieces.length, pieces.at(-1)!));
     one.commit(finish('r', pieces.length));
@@ -107,7 +107,7 @@ test('a restore continues from a snapshot that was taken in the middle', () => {
 test('an idle restore is deleted', () => {
   const harness = new FsmHarness();
   harness.commit(begin('r'));
-  harness.elapsedMs += restoreIdleMs;
+  harness.clusterMs += restoreIdleMs;
   harness.journal('web-1', [put(1, checkOf('http'))]);
   expect(harness.fsm.state.pendingRestore).toBeNull();
 });

@@ -11,8 +11,8 @@ export const alert: Alert = {
   name: 'Disk',
   status: 'critical',
   output: '/var: 97 % used',
-  sinceMs: Date.parse('2025-12-21T03:12:00Z'),
-  resolvedMs: null,
+  sinceWallMs: Date.parse('2025-12-21T03:12:00Z'),
+  resolvedWallMs: null,
   labels: { datacenter: 'dc1', team: 'shop' },
   offset: 17,
 };
@@ -38,7 +38,7 @@ export const resolved: Notification = {
   number: 2,
   kind: 'resolved',
   title: '[Recovered after 12 min] Disk on web-1',
-  alerts: [{ ...alert, status: 'passing', resolvedMs: alert.sinceMs + 720_000 }],
+  alerts: [{ ...alert, status: 'passing', resolvedWallMs: alert.sinceWallMs + 720_000 }],
   ackUrl: '',
 };
 

@@ -3,7 +3,7 @@ import { outageDefaults, surveyOutages } from '../../../../server/notify/suppres
 import { Scenario } from '../scenario.ts';
 
 function detectOutages(run: Scenario): void {
-  const steps = surveyOutages(run.fsm.fsm.state, outageDefaults, run.fsm.timeMs);
+  const steps = surveyOutages(run.fsm.fsm.state, outageDefaults, run.fsm.wallMs);
   let step = steps.next();
   while (!step.done) step = steps.next();
   for (const { scope, total, members } of step.value.begun) {

@@ -160,8 +160,8 @@ test.each([{ node: 'db' }, { node: 'db', check: 'tcp' }, { service: 'postgres' }
 );
 
 test('the reason says how to end the maintenance of a parent that does not return', () => {
-  const { fsm, timeMs } = withStoppedParent({ node: 'db' }, true).fsm;
-  expect(explain(fsm.state, null, { node: 'web', check: 'app' }, timeMs).suppressed).toContain(
+  const { fsm, wallMs } = withStoppedParent({ node: 'db' }, true).fsm;
+  expect(explain(fsm.state, null, { node: 'web', check: 'app' }, wallMs).suppressed).toContain(
     'rollcall force-leave db',
   );
 });

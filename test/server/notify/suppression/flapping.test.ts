@@ -33,7 +33,7 @@ test('it stays flapping between the two thresholds, and is steady at the lower o
   expect(updateFlap(flap, steadyMs, false)?.flapping).toBe(false);
   // Looking at it more often changes nothing.
   let often: Flap | null = flap;
-  for (let atMs = flap.atMs; atMs < steadyMs; atMs += 7_000) often = updateFlap(often, atMs, false);
+  for (let atMs = flap.atClusterMs; atMs < steadyMs; atMs += 7_000) often = updateFlap(often, atMs, false);
   expect([often?.flapping, updateFlap(often, steadyMs, false)?.flapping]).toEqual([true, false]);
 });
 

@@ -16,11 +16,11 @@ class Fleet extends FsmHarness {
       const node = `n${i}`;
       this.alive(node);
       const service = serviceOf('web', { tags: ['all', i % 2 === 0 ? 'v1' : 'v2'] });
-      this.journal(node, [{ kind: 'service.put', revision: 1, observedAtMs: 0, service }]);
+      this.journal(node, [{ kind: 'service.put', revision: 1, observedAtWallMs: 0, service }]);
       this.#revisions.set(node, 1);
       this.web(node, 'passing');
     }
-    this.timeMs += 3_600_000;
+    this.wallMs += 3_600_000;
   }
 
   web(node: string, status: 'passing' | 'critical'): void {
@@ -33,7 +33,7 @@ class Fleet extends FsmHarness {
 
   /** Applies what the survey finds, and returns it. */
   survey() {
-    const steps = surveyOutages(this.fsm.state, outageDefaults, this.timeMs);
+    const steps = surveyOutages(this.fsm.state, outageDefaults, this.wallMs);
     let step = steps.next();
     while (!step.done) step = steps.next();
     const found = step.value;
@@ -69,7 +69,7 @@ test('an outage begins when enough nodes have failed, and ends when most of them
     Evidence: { Members: names(0, 6) },
   });
   const { offset } = fleet.fsm.state.outages.get('datacenter dc1')!;
-  fleet.timeMs += 600_000;
+  fleet.wallMs += 600_000;
   for (const node of names(0, 3)) fleet.alive(node);
   expect(fleet.survey()).toEqual({ begun: [], ended: [] });
   fleet.alive('n3');
@@ -81,7 +81,7 @@ test('failures that are not of the same time are no outage', () => {
   const fleet = new Fleet(20);
   for (const node of names(0, 10)) {
     fleet.failed(node);
-    fleet.timeMs += 30_000;
+    fleet.wallMs += 30_000;
     expect(fleet.survey().begun).toEqual([]);
   }
 });
@@ -104,19 +104,19 @@ test('an outage that lasts a day is the normal state', () => {
   const fleet = new Fleet(10);
   for (const node of names(0, 10)) fleet.disk(node, 'critical');
   expect(fleet.survey().begun).toEqual(['datacenter dc1 10/10']);
-  fleet.timeMs += 25 * 3_600_000;
+  fleet.wallMs += 25 * 3_600_000;
   expect(fleet.survey().ended).toEqual(['datacenter dc1']);
   expect(fleet.survey().begun).toEqual([]);
 });
 
 test('an alert belongs to the outage in which it began', () => {
   const fleet = new Fleet(20);
-  const web = { node: 'n0', service: 'web', check: 'http', sinceMs: fleet.timeMs };
+  const web = { node: 'n0', service: 'web', check: 'http', sinceWallMs: fleet.wallMs };
   expect(outageOf(fleet.fsm.state, web)).toBeNull();
   for (const node of names(0, 20).filter((_, i) => i % 2 === 0)) fleet.web(node, 'critical');
   fleet.survey();
   expect(outageOf(fleet.fsm.state, web)).toMatchObject({ scope: 'tag v1', failing: 10, total: 10 });
-  expect(outageOf(fleet.fsm.state, { ...web, sinceMs: web.sinceMs - 600_000 })).toBeNull();
+  expect(outageOf(fleet.fsm.state, { ...web, sinceWallMs: web.sinceWallMs - 600_000 })).toBeNull();
   expect(outageOf(fleet.fsm.state, { ...web, node: 'n1' })).toBeNull();
   expect(outageOf(fleet.fsm.state, { ...web, service: '', check: 'disk' })).toBeNull();
   expect(outageOf(fleet.fsm.state, { ...web, service: '', check: '' })).toMatchObject({ scope: 'tag v1' });

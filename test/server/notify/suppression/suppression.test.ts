@@ -18,12 +18,12 @@ class Fleet extends FsmHarness {
 
   service(node: string, name: string): void {
     const service = serviceOf(name);
-    this.journal(node, [{ kind: 'service.put', revision: this.#next(node), observedAtMs: 0, service }]);
+    this.journal(node, [{ kind: 'service.put', revision: this.#next(node), observedAtWallMs: 0, service }]);
   }
 
   why(node: string, check = '', service = ''): string | null {
     const alert = { node, check, service, name: check, labels: {}, offset: 1 };
-    const found = suppressedBy(this.fsm.state, alert, this.timeMs);
+    const found = suppressedBy(this.fsm.state, alert, this.wallMs);
     return found === null ? null : `${found.kind}: ${found.reason}`;
   }
 
@@ -41,7 +41,7 @@ class Fleet extends FsmHarness {
 
 test('a silence applies to the failures that match, and to the node itself', () => {
   const fleet = new Fleet();
-  const silence = { id: 'a', by: 'ann', reason: 'new disks', startMs: null, durationMs: 60_000 };
+  const silence = { id: 'a', by: 'ann', reason: 'new disks', startWallMs: null, durationMs: 60_000 };
   fleet.commit({
     kind: 'silence.put',
     v: 1,
@@ -50,7 +50,7 @@ test('a silence applies to the failures that match, and to the node itself', () 
   expect(fleet.why('db-1', 'disk')).toBe('silence: new disks (ann)');
   expect(fleet.why('db-1')).toBe('silence: new disks (ann)');
   expect(fleet.why('web-1', 'disk')).toBeNull();
-  fleet.timeMs += 60_000;
+  fleet.wallMs += 60_000;
   expect(fleet.why('db-1', 'disk')).toBeNull();
 });
 
@@ -68,7 +68,7 @@ test('maintenance mode of a node or service suppresses their failures', () => {
 
 test('failures are marked in the event log while they are suppressed, but their ends are not', () => {
   const fleet = new Fleet();
-  const silence = { id: 'a', by: 'ann', reason: 'new disks', startMs: null, durationMs: 60_000 };
+  const silence = { id: 'a', by: 'ann', reason: 'new disks', startWallMs: null, durationMs: 60_000 };
   fleet.commit({
     kind: 'silence.put',
     v: 1,

@@ -4,7 +4,7 @@ import type { Alert } from '../../../../server/notify/notification.ts';
 import { type Content, renderText, renderTitle } from '../../../../server/notify/text/templates.ts';
 
 const startMs = Date.parse('2026-12-21T03:12:00Z');
-const atMs = Date.parse('2026-12-21T03:24:10Z');
+const atWallMs = Date.parse('2026-12-21T03:24:10Z');
 
 function alertOn(node: string, changes: Partial<Alert> = {}): Alert {
   return {
@@ -14,8 +14,8 @@ function alertOn(node: string, changes: Partial<Alert> = {}): Alert {
     name: 'Disk',
     status: 'critical',
     output: '/var: 97 % used\ninodes: 12 %',
-    sinceMs: startMs,
-    resolvedMs: null,
+    sinceWallMs: startMs,
+    resolvedWallMs: null,
     labels: { datacenter: 'dc1', team: 'shop' },
     offset: 17,
     ...changes,
@@ -38,10 +38,10 @@ function contentOf(alerts: readonly Alert[], changes: Partial<Content> = {}): Co
 }
 
 const title = (content: Content, template?: string) =>
-  renderTitle(content, template === undefined ? {} : { title: template }, atMs);
+  renderTitle(content, template === undefined ? {} : { title: template }, atWallMs);
 const text = (content: Content, template?: string) =>
-  renderText(content, template === undefined ? {} : { text: template }, atMs);
-const over = { resolvedMs: startMs + 720_000 };
+  renderText(content, template === undefined ? {} : { text: template }, atWallMs);
+const over = { resolvedWallMs: startMs + 720_000 };
 
 test('a notification about one check says what, where, since when, and the output', () => {
   const content = contentOf([alertOn('web-1')]);
@@ -101,14 +101,14 @@ test('colors and control characters of an output are removed', () => {
 });
 
 test('a short problem has no needless times', () => {
-  const recent = { sinceMs: atMs - 13_000 };
+  const recent = { sinceWallMs: atWallMs - 13_000 };
   expect(text(contentOf([alertOn('web-1', { ...recent, output: '' })]))).toBe('Since 03:23 UTC');
-  const ended = alertOn('web-1', { ...recent, resolvedMs: atMs, output: '' });
+  const ended = alertOn('web-1', { ...recent, resolvedWallMs: atWallMs, output: '' });
   expect(text(contentOf([ended], { kind: 'resolved' }))).toBe('At 03:23 UTC for 13 s');
 });
 
 test('a problem that began on another day has its date', () => {
-  const content = contentOf([alertOn('web-1', { sinceMs: startMs - 90_000_000 })]);
+  const content = contentOf([alertOn('web-1', { sinceWallMs: startMs - 90_000_000 })]);
   expect(text(content)).toContain('Since 2026-12-20 02:12 UTC (1 d 1 h)');
 });
 

@@ -8,7 +8,7 @@ import { VirtualClock } from '../../../sim/machine/clock.ts';
 const caller: RpcPeer = { nodeId: 'id-x', node: 'x', kind: 'agent', clusterId: '' };
 const passedOn: RpcPeer = { nodeId: 's2', node: 's2', kind: 'server', clusterId: '' };
 const question = { node: 'web-1', checks: ['door'] };
-const answer: RpcCalls['agent.output']['answer'] = { outputs: { door: { output: 'open', atMs: 1 } } };
+const answer: RpcCalls['agent.output']['answer'] = { outputs: { door: { output: 'open', atWallMs: 1 } } };
 
 /** Server s1 of three; web-1 has its connection where the test says. */
 function context(holder: string, serverIds: readonly string[] = ['s1', 's2', 's3']) {

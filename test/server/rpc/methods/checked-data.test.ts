@@ -25,7 +25,7 @@ async function setUp(silencedLabel: string) {
     by: '',
     reason: '',
     match,
-    startMs: null,
+    startWallMs: null,
     durationMs: 3_600_000,
     recurring: null,
   };
@@ -35,7 +35,7 @@ async function setUp(silencedLabel: string) {
     call('journal.deliver', {
       identity,
       journalId: 'j',
-      records: [{ ...record, revision: ++revision, observedAtMs: 0 }],
+      records: [{ ...record, revision: ++revision, observedAtWallMs: 0 }],
     });
   return { call, deliver, halted: () => cluster.servers.flatMap(({ halted }) => halted ?? []) };
 }

@@ -221,9 +221,9 @@ test('every server returns the same history', async () => {
   const cluster = new TestCluster('past');
   await cluster.grow(3);
   await cluster.settle(1_000);
-  const query = { node: 's2', check: '', sinceMs: 0 };
+  const query = { node: 's2', check: '', sinceWallMs: 0 };
   const answer = await until(cluster, cluster.servers[2]!.rpc.call('events.history', query));
-  expect(answer.spans).toMatchObject([{ status: 'alive', toMs: null }]);
+  expect(answer.spans).toMatchObject([{ status: 'alive', toWallMs: null }]);
   expect(answer).toMatchObject({ truncated: false, offset: cluster.servers[2]!.consensus.events.last });
 });
 

@@ -131,7 +131,7 @@ test('the health of a server says since when it is healthy or not', async () => 
   second.crash();
   await cluster.settle(5_000);
   const { servers } = await until(cluster, first.rpc.call('server.health', {}));
-  const since = (id: string) => servers.find((server) => server.id === id)!.stableSinceMs;
+  const since = (id: string) => servers.find((server) => server.id === id)!.stableSinceWallMs;
   expect(since(first.id)).toBeLessThan(crashedMs);
   expect(since(second.id)).toBeGreaterThan(crashedMs);
 });

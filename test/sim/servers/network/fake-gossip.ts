@@ -136,7 +136,7 @@ export class FakeGossipView implements GossipView {
       state: 'alive',
       incarnation: host.starts,
       // As if every failure happened while the current leader leads.
-      sinceMs: Number.MAX_SAFE_INTEGER,
+      sinceWallMs: Number.MAX_SAFE_INTEGER,
       server,
     });
   }

@@ -8,25 +8,25 @@
  */
 import type { Clock } from '../../proto/host.ts';
 
-export class ElapsedTime {
+export class ClusterClock {
   readonly #clock: Pick<Clock, 'nowMs'>;
-  #baseMs: number;
+  #baseClusterMs: number;
   #sinceMs: number;
 
-  constructor(clock: Pick<Clock, 'nowMs'>, baseMs: number) {
+  constructor(clock: Pick<Clock, 'nowMs'>, baseClusterMs: number) {
     this.#clock = clock;
-    this.#baseMs = baseMs;
+    this.#baseClusterMs = baseClusterMs;
     this.#sinceMs = clock.nowMs();
   }
 
   get ms(): number {
-    return Math.floor(this.#baseMs + this.#clock.nowMs() - this.#sinceMs);
+    return Math.floor(this.#baseClusterMs + this.#clock.nowMs() - this.#sinceMs);
   }
 
   /** Called with the value of each applied command. */
-  learn(elapsedMs: number): void {
-    if (elapsedMs <= this.ms) return;
-    this.#baseMs = elapsedMs;
+  learn(clusterMs: number): void {
+    if (clusterMs <= this.ms) return;
+    this.#baseClusterMs = clusterMs;
     this.#sinceMs = this.#clock.nowMs();
   }
 }

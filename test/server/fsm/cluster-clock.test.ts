@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
-import { ElapsedTime } from '../../../server/fsm/elapsed-time.ts';
+import { ClusterClock } from '../../../server/fsm/cluster-clock.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { TestCluster, until } from '../cluster.ts';
 
@@ -19,13 +19,13 @@ function register(name: string): CatalogCommand {
 
 test('the time of the cluster continues from the newest applied value and never goes back', async () => {
   const clock = new VirtualClock();
-  const elapsed = new ElapsedTime(clock, 1_000);
+  const clusterClock = new ClusterClock(clock, 1_000);
   await clock.settleFor(500);
-  elapsed.learn(1_200);
-  expect(elapsed.ms).toBe(1_500);
-  elapsed.learn(9_000);
+  clusterClock.learn(1_200);
+  expect(clusterClock.ms).toBe(1_500);
+  clusterClock.learn(9_000);
   await clock.settleFor(100);
-  expect(elapsed.ms).toBe(9_100);
+  expect(clusterClock.ms).toBe(9_100);
 });
 
 test('a leader with a wrong wall clock deletes no events and reaps no nodes', async () => {
@@ -50,5 +50,5 @@ test('a leader with a wrong wall clock deletes no events and reaps no nodes', as
   leader.process.wallAheadMs = 0;
   await write('db-3');
   // New events have the time of the new wall clock.
-  expect(fsm.state.events.timeMs).toBeLessThan(cluster.clock.wallMs() + 1);
+  expect(fsm.state.events.wallMs).toBeLessThan(cluster.clock.wallMs() + 1);
 });
