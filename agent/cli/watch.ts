@@ -37,9 +37,9 @@ export async function watch(
   const intervalMs = options.watch === true ? watchMs : options.watch;
   const signal = io.stopSignal();
   const screen = isTerminal(io.display) && options.format !== 'json' ? await openScreen(io) : null;
-  let last = { text: '', atMs: 0 };
+  let last = { text: '', atWallMs: 0 };
   const drawStale = async (problem: string) => {
-    const banner = last.atMs === 0 ? problem : `${staleSince(last.atMs)}: ${problem}`;
+    const banner = last.atWallMs === 0 ? problem : `${staleSince(last.atWallMs)}: ${problem}`;
     await screen?.draw(
       `${wrap(banner, io.display.columns).join('\n')}\n\n${stripVTControlCharacters(last.text)}`,
     );
@@ -52,7 +52,7 @@ export async function watch(
       );
       if (signal.aborted) break;
       if (problem === '') {
-        last = { text, atMs: Date.now() };
+        last = { text, atWallMs: Date.now() };
         await (screen?.draw(text) ?? io.print(text));
       } else await (screen === null ? io.printError(`rollcall: ${problem}\n`) : drawStale(problem));
       await pause(intervalMs, undefined, { signal }).catch(() => {});

@@ -150,8 +150,8 @@ async function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
   return crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
 }
 
-function validity(endMs: number, earlierMs = backdateMs) {
-  return { notBefore: new Date(Date.now() - earlierMs), notAfter: new Date(endMs) };
+function validity(endWallMs: number, earlierMs = backdateMs) {
+  return { notBefore: new Date(Date.now() - earlierMs), notAfter: new Date(endWallMs) };
 }
 
 function toPem(cert: x509.X509Certificate, { privateKey }: webcrypto.CryptoKeyPair): KeyPair {

@@ -69,7 +69,7 @@ export class LocalRuntime {
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
   readonly #states: StoredValue<readonly SavedCheck[]>;
-  readonly #savedMs: StoredValue<number>;
+  readonly #savedWallMs: StoredValue<number>;
   readonly #refused: StoredValue<readonly unknown[]>;
   readonly #logger: Logger;
   readonly #stopping = new AbortController();
@@ -83,8 +83,8 @@ export class LocalRuntime {
     this.journal = journal;
     this.#clock = clock;
     this.#rows = rows;
-    this.#savedMs = store.value('saved-at');
-    this.lastRanWallMs = this.#savedMs.read() ?? rows.read()?.savedWallMs ?? 0;
+    this.#savedWallMs = store.value('saved-at');
+    this.lastRanWallMs = this.#savedWallMs.read() ?? rows.read()?.savedWallMs ?? 0;
     this.#logger = logger;
     this.#refused = store.value('refused-records');
     this.#states = store.value<readonly SavedCheck[]>('checks');
@@ -209,7 +209,7 @@ export class LocalRuntime {
 
   /** Stores that the agent runs now; the next start has it as `lastRanWallMs`. */
   saveTime(): void {
-    this.#savedMs.write(this.#clock.wallMs());
+    this.#savedWallMs.write(this.#clock.wallMs());
   }
 
   #save(): void {

@@ -64,9 +64,9 @@ function timeOfRunsMs(definition: CheckDefinition, runs: number, wallMs: number)
   const { cron, intervalMs, retryIntervalMs, recoveryIntervalMs } = definition;
   if (cron === null) return runs * Math.max(intervalMs, retryIntervalMs ?? 0, recoveryIntervalMs ?? 0);
   const schedule = parseCron(cron.expression, cron.timezone);
-  let atMs: number | null = wallMs;
-  for (let left = Math.min(runs, cronRunsMax); left > 0 && atMs !== null; left--) {
-    atMs = schedule.ok ? schedule.next(atMs) : null;
+  let atWallMs: number | null = wallMs;
+  for (let left = Math.min(runs, cronRunsMax); left > 0 && atWallMs !== null; left--) {
+    atWallMs = schedule.ok ? schedule.next(atWallMs) : null;
   }
-  return atMs === null ? Number.POSITIVE_INFINITY : atMs - wallMs + restartMs;
+  return atWallMs === null ? Number.POSITIVE_INFINITY : atWallMs - wallMs + restartMs;
 }

@@ -77,7 +77,7 @@ export const lockMutants: readonly Mutant[] = [
     locks: 'session expiry',
     file: expiry,
     from: 'if (renewedMs === undefined) this.#renewedMs.set(id, nowMs);',
-    to: 'if (renewedMs === undefined) this.#renewedMs.set(id, nowMs + sessions.get(id).createdMs - this.#leader.clock.wallMs());',
+    to: 'if (renewedMs === undefined) this.#renewedMs.set(id, nowMs + sessions.get(id).createdWallMs - this.#leader.clock.wallMs());',
   },
   {
     name: 'renewal-by-deposed-leader',
@@ -116,8 +116,8 @@ export const lockMutants: readonly Mutant[] = [
     bug: 'a new leader forgets the lock delays',
     locks: 'one holder',
     file: 'server/fsm/kv/state.ts',
-    from: 'return term === now.term && endMs <= now.clusterMs;',
-    to: 'return term !== 0 && (term !== now.term || endMs <= now.clusterMs);',
+    from: 'return term === now.term && endClusterMs <= now.clusterMs;',
+    to: 'return term !== 0 && (term !== now.term || endClusterMs <= now.clusterMs);',
   },
   {
     name: 'lock-delay-across-terms',

@@ -34,7 +34,7 @@ const bugs: readonly Mutant[] = [
     name: 'silence-ignored',
     bug: 'silenced problems are notified',
     file: 'server/fsm/silences/planned-suppression.ts',
-    from: '(silence) => activeUntil(silence, nowMs))',
+    from: '(silence) => activeUntil(silence, nowWallMs))',
     to: '() => null)',
   },
   {

@@ -29,7 +29,7 @@ const errors = signal<ReadonlyMap<unknown, string>>(new Map());
 const nodeCount = signal<number | null>(null);
 
 /** Unix milliseconds; NaN while it is unknown. */
-export const lastEventMs = signal(Number.NaN);
+export const lastEventWallMs = signal(Number.NaN);
 /** Why a part of the page cannot be loaded; '' if all can. */
 export const loadError = computed(() =>
   hasData.value ? ([...errors.value.values()][0] ?? '') : (errors.value.get(nodeCount) ?? ''),
@@ -131,7 +131,7 @@ async function noticeEvents(): Promise<void> {
   for (;;) {
     try {
       const { Events, Offset } = await request<ApiFoundEvents>('/v1/events/search?limit=1');
-      lastEventMs.value = Date.parse(Events[0]?.Event.Time ?? '');
+      lastEventWallMs.value = Date.parse(Events[0]?.Event.Time ?? '');
       eventRounds += 1;
       await pause(eventRestMs);
       const next = `/v1/events?after=${Offset}&limit=1&wait=10s`;

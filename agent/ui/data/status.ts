@@ -12,23 +12,23 @@ const serversKey = `rollcall-pages${root}`;
 
 export const status = signal<ClusterStatus | null>(null);
 /** When the agent last responded, in Unix milliseconds of this device. */
-export const heardMs = signal(Date.now());
+export const heardWallMs = signal(Date.now());
 /** When the servers last had a leader, as far as the page knows; 0 if it never saw one. Unix milliseconds of this device. */
-export const recordedMs = signal(0);
+export const leaderSeenWallMs = signal(0);
 /** The last request to the agent failed. */
 export const isLost = signal(false);
 /** Of this device, in Unix milliseconds. Changes every second. */
-export const nowMs = signal(Date.now());
+export const nowWallMs = signal(Date.now());
 /** The clock of this device may be wrong; ages are computed with the clock of the agent. */
 const clockSkewMs = signal(0);
-export const agentNowMs = computed(() => nowMs.value + clockSkewMs.value);
+export const agentNowWallMs = computed(() => nowWallMs.value + clockSkewMs.value);
 
 export const trouble = computed<Trouble | null>(() =>
   describeTrouble({
     status: status.value,
     isLost: isLost.value,
-    silentMs: nowMs.value - heardMs.value,
-    leaderlessMs: nowMs.value - (recordedMs.value || performance.timeOrigin),
+    silentMs: nowWallMs.value - heardWallMs.value,
+    leaderlessMs: nowWallMs.value - (leaderSeenWallMs.value || performance.timeOrigin),
   }),
 );
 
@@ -44,8 +44,8 @@ async function ask(): Promise<void> {
   try {
     const answer = await request<ClusterStatus>('/v1/status/cluster', { timeoutMs: 8_000 });
     status.value = answer;
-    heardMs.value = Date.now();
-    if (answer.Leader !== '') recordedMs.value = Date.now();
+    heardWallMs.value = Date.now();
+    if (answer.Leader !== '') leaderSeenWallMs.value = Date.now();
     isLost.value = false;
     clockSkewMs.value = Date.parse(answer.Time) - Date.now();
     remember(answer);
@@ -68,7 +68,7 @@ function remember({ Agent, Servers }: ClusterStatus): void {
 
 export function startStatus(): void {
   setInterval(() => {
-    nowMs.value = Date.now();
+    nowWallMs.value = Date.now();
   }, 1_000);
   const repeat = async () => {
     await ask();

@@ -36,9 +36,9 @@ function Story({ failure }: { failure: HealthEvent }) {
         <strong>{story.summary}</strong>
       </p>
       <ol class="steps">
-        {story.steps.map(({ atMs, text }) => (
-          <li key={`${atMs} ${text}`}>
-            <time dateTime={new Date(atMs).toISOString()}>{formatClock(atMs)}</time> {text}
+        {story.steps.map(({ atWallMs, text }) => (
+          <li key={`${atWallMs} ${text}`}>
+            <time dateTime={new Date(atWallMs).toISOString()}>{formatClock(atWallMs)}</time> {text}
           </li>
         ))}
       </ol>

@@ -71,11 +71,11 @@ function History({
   const [chosen, setRange] = useState<Range>();
   if (history === undefined) return <p class="quiet">Loading the history …</p>;
   if (typeof history === 'string') return <p class="quiet">The history cannot be loaded: {history}</p>;
-  const untilMs = Date.parse(history.Until);
+  const untilWallMs = Date.parse(history.Until);
   // A new check has little to show in a day.
-  const isNew = untilMs - Date.parse(history.Spans[0]?.From ?? history.Until) < ranges['3 hours'];
+  const isNew = untilWallMs - Date.parse(history.Spans[0]?.From ?? history.Until) < ranges['3 hours'];
   const range = chosen ?? (isNew ? '3 hours' : '24 hours');
-  const period = { fromMs: untilMs - ranges[range], toMs: untilMs };
+  const period = { fromWallMs: untilWallMs - ranges[range], toWallMs: untilWallMs };
   return (
     <section>
       <div class="title">
@@ -98,20 +98,23 @@ function History({
 
 function Changes({ history }: { history: ApiHistory }) {
   const { shown, more } = useMore<ApiSpan>(history.Spans.toReversed());
-  const untilMs = Date.parse(history.Until);
+  const untilWallMs = Date.parse(history.Until);
   return (
     <>
       <h3>Changes</h3>
       <ol class="changes">
         {shown.map((span) => {
-          const { fromMs, toMs } = periodOf(span, history);
+          const { fromWallMs, toWallMs } = periodOf(span, history);
           return (
             <li key={`${span.Offset} ${span.From}`}>
               <Status status={span.Status} />
               <span>
                 {span.Offset === 0 ? 'before ' : ''}
-                {formatTime(fromMs, untilMs)}
-                <span class="quiet"> {span.To === '' ? 'until now' : `for ${formatAge(toMs - fromMs)}`}</span>
+                {formatTime(fromWallMs, untilWallMs)}
+                <span class="quiet">
+                  {' '}
+                  {span.To === '' ? 'until now' : `for ${formatAge(toWallMs - fromWallMs)}`}
+                </span>
               </span>
               {toneOf(span.Status) !== 'good' && <Output text={span.Output} lines={3} />}
             </li>

@@ -12,9 +12,9 @@ export function StatusBar({
   period: Period;
   small?: boolean;
 }) {
-  const lengthMs = period.toMs - period.fromMs;
+  const lengthMs = period.toWallMs - period.fromWallMs;
   const spans = history.Spans.map((span) => ({ span, ...periodOf(span, history) })).filter(
-    ({ toMs }) => toMs > period.fromMs,
+    ({ toWallMs }) => toWallMs > period.fromWallMs,
   );
   // Failures are drawn last, so that the next span does not cover a short one.
   spans.sort((a, b) => Number(toneOf(a.span.Status) === 'bad') - Number(toneOf(b.span.Status) === 'bad'));
@@ -28,27 +28,27 @@ export function StatusBar({
         role="img"
         aria-label={`Last ${formatAge(lengthMs)}: ${label}`}
       >
-        {spans.map(({ span, fromMs, toMs }) => {
-          const x = (Math.max(0, fromMs - period.fromMs) / lengthMs) * 1000;
-          const end = ((toMs - period.fromMs) / lengthMs) * 1000;
+        {spans.map(({ span, fromWallMs, toWallMs }) => {
+          const x = (Math.max(0, fromWallMs - period.fromWallMs) / lengthMs) * 1000;
+          const end = ((toWallMs - period.fromWallMs) / lengthMs) * 1000;
           // A short failure must be visible too.
           const width = Math.max(3, end - x);
           return (
             <rect
-              key={`${fromMs} ${span.Status}`}
+              key={`${fromWallMs} ${span.Status}`}
               class={toneOf(span.Status)}
               x={Math.min(x, 1000 - width)}
               width={width}
               height="10"
             >
-              <title>{`${span.Status || 'no data'} from ${formatFull(fromMs)}, ${formatAge(toMs - fromMs)}`}</title>
+              <title>{`${span.Status || 'no data'} from ${formatFull(fromWallMs)}, ${formatAge(toWallMs - fromWallMs)}`}</title>
             </rect>
           );
         })}
       </svg>
       {!small && (
         <div class="ends">
-          <span>{formatTime(period.fromMs, period.toMs)}</span>
+          <span>{formatTime(period.fromWallMs, period.toWallMs)}</span>
           <span>now</span>
         </div>
       )}

@@ -100,9 +100,9 @@ function ValueChart({ value, period }: { value: ApiValue; period: number }) {
         ))}
       </svg>
       <div class="ends">
-        <span>{formatTime(chart.fromMs, chart.toMs)}</span>
+        <span>{formatTime(chart.fromWallMs, chart.toWallMs)}</span>
         <span>0 to {format(chart.top)}</span>
-        <span>{formatTime(chart.toMs, chart.toMs)}</span>
+        <span>{formatTime(chart.toWallMs, chart.toWallMs)}</span>
       </div>
     </figure>
   );

@@ -35,6 +35,6 @@ export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
 function DayBar({ check }: { check: ListedCheck }) {
   const history = useHistory(check.Node, check.ID, `${check.Since} ${check.NodeSince}`, '24h');
   if (typeof history !== 'object') return <div class="bar small" />;
-  const toMs = Date.parse(history.Until);
-  return <StatusBar history={history} period={{ fromMs: toMs - dayMs, toMs }} small />;
+  const toWallMs = Date.parse(history.Until);
+  return <StatusBar history={history} period={{ fromWallMs: toWallMs - dayMs, toWallMs }} small />;
 }

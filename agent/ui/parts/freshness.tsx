@@ -1,6 +1,14 @@
 /** How old the data is, and what is wrong with the agent or the servers. */
-import { isStale, lastEventMs, loadError } from '../data/live.ts';
-import { heardMs, isLost, nowMs, otherPages, recordedMs, status, trouble } from '../data/status.ts';
+import { isStale, lastEventWallMs, loadError } from '../data/live.ts';
+import {
+  heardWallMs,
+  isLost,
+  leaderSeenWallMs,
+  nowWallMs,
+  otherPages,
+  status,
+  trouble,
+} from '../data/status.ts';
 import { href } from '../route.ts';
 import { formatAge, formatClock, formatTime } from '../text/time.ts';
 
@@ -37,11 +45,11 @@ export function TroubleBanner() {
 
 function DataAge() {
   // A page that was opened without a leader knows only the time of the last event.
-  const ms = recordedMs.value || lastEventMs.value;
+  const ms = leaderSeenWallMs.value || lastEventWallMs.value;
   if (Number.isNaN(ms)) return null;
   return (
     <p>
-      Data of {formatTime(ms, nowMs.value)}, {formatAge(nowMs.value - ms)} ago.
+      Data of {formatTime(ms, nowWallMs.value)}, {formatAge(nowWallMs.value - ms)} ago.
     </p>
   );
 }
@@ -53,7 +61,8 @@ export function Freshness() {
   if (status.value === null || isStale.value) return null;
   return (
     <p class={isLost.value ? 'freshness bad' : 'freshness'}>
-      Data of {formatClock(heardMs.value)}, {formatAge(nowMs.value - heardMs.value)} ago, from {Agent}
+      Data of {formatClock(heardWallMs.value)}, {formatAge(nowWallMs.value - heardWallMs.value)} ago, from{' '}
+      {Agent}
       {ConnectedTo === '' ? '' : ` by way of ${ConnectedTo}`}. Leader: {Leader || 'none'}.
     </p>
   );

@@ -1,5 +1,5 @@
 /** Times that stay correct while the page is open. */
-import { agentNowMs } from '../data/status.ts';
+import { agentNowWallMs } from '../data/status.ts';
 import { formatAge, formatFull, formatTime } from '../text/time.ts';
 
 /** `for 12 min`, with the exact time as a tooltip. */
@@ -7,7 +7,7 @@ export function Since({ ms, word = 'for' }: { ms: number; word?: string }) {
   if (!(ms > 0)) return null;
   return (
     <time class="since" dateTime={new Date(ms).toISOString()} title={`since ${formatFull(ms)}`}>
-      {word} {formatAge(agentNowMs.value - ms)}
+      {word} {formatAge(agentNowWallMs.value - ms)}
     </time>
   );
 }
@@ -16,7 +16,7 @@ export function Since({ ms, word = 'for' }: { ms: number; word?: string }) {
 export function At({ ms }: { ms: number }) {
   return (
     <time dateTime={new Date(ms).toISOString()} title={formatFull(ms)}>
-      {formatTime(ms, agentNowMs.value)}
+      {formatTime(ms, agentNowWallMs.value)}
     </time>
   );
 }

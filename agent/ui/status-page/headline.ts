@@ -3,9 +3,9 @@ import type { StatusPage } from '../../../proto/schema/status-page.ts';
 
 export type Incident = StatusPage['Incidents'][number];
 
-export function stateOf({ Start, End }: Incident, nowMs: number): 'Planned' | 'Ongoing' | 'Resolved' {
-  if (Date.parse(Start) > nowMs) return 'Planned';
-  return End === '' || Date.parse(End) > nowMs ? 'Ongoing' : 'Resolved';
+export function stateOf({ Start, End }: Incident, nowWallMs: number): 'Planned' | 'Ongoing' | 'Resolved' {
+  if (Date.parse(Start) > nowWallMs) return 'Planned';
+  return End === '' || Date.parse(End) > nowWallMs ? 'Ongoing' : 'Resolved';
 }
 
 export function headlineOf({ Stale, Time, Groups, Incidents }: StatusPage): { tone: string; text: string } {

@@ -30,8 +30,8 @@ function Page() {
 function Content({ page }: { page: StatusPage }) {
   const { Title, Time, Stale, Groups, Incidents } = page;
   const { tone, text } = headlineOf(page);
-  const nowMs = Date.parse(Time);
-  const past = Incidents.filter((incident) => stateOf(incident, nowMs) === 'Resolved');
+  const nowWallMs = Date.parse(Time);
+  const past = Incidents.filter((incident) => stateOf(incident, nowWallMs) === 'Resolved');
   useEffect(() => {
     document.title = `${Title}: ${text}`;
   }, [Title, text]);
@@ -42,17 +42,17 @@ function Content({ page }: { page: StatusPage }) {
         <strong>{text}</strong>
       </p>
       <p class="freshness">
-        Updated {formatFull(nowMs)}. Days are in the time zone {page.Timezone}.
+        Updated {formatFull(nowWallMs)}. Days are in the time zone {page.Timezone}.
       </p>
       <Notes
         title="Notices"
         incidents={Incidents.filter((incident) => !past.includes(incident))}
-        nowMs={nowMs}
+        nowWallMs={nowWallMs}
       />
       {Groups.map((group) => (
         <Group key={group.Name} group={group} isStale={Stale} />
       ))}
-      <Notes title="Past incidents" incidents={past} nowMs={nowMs} />
+      <Notes title="Past incidents" incidents={past} nowWallMs={nowWallMs} />
     </>
   );
 }
@@ -82,11 +82,11 @@ function Group({ group, isStale }: { group: StatusPage['Groups'][number]; isStal
 function Notes({
   title,
   incidents,
-  nowMs,
+  nowWallMs,
 }: {
   title: string;
   incidents: readonly Incident[];
-  nowMs: number;
+  nowWallMs: number;
 }) {
   if (incidents.length === 0) return null;
   return (
@@ -95,7 +95,7 @@ function Notes({
       <ol class="problems">
         {incidents.map((incident) => {
           const { Title, Text, Start, End } = incident;
-          const state = stateOf(incident, nowMs);
+          const state = stateOf(incident, nowWallMs);
           return (
             <li key={`${Start} ${Title}`} class={state === 'Ongoing' ? 'warn' : ''}>
               <div class="title">

@@ -40,8 +40,8 @@ export const packedPast = z
   .nullable();
 export type Past = z.infer<typeof packedPast>;
 
-/** `untilMs` is the end of the last period. */
-export function pastPeriods(past: Past, untilMs: number): Period[] {
+/** `untilRecordedMs` is the end of the last period. */
+export function pastPeriods(past: Past, untilRecordedMs: number): Period[] {
   if (past === null) return [];
   const rows = past.totals === null ? [] : (decode(past.totals) as number[][]);
   let row = 0;
@@ -49,7 +49,7 @@ export function pastPeriods(past: Past, untilMs: number): Period[] {
     const next = starts[at + 1];
     return {
       fromMs: timeOf(start),
-      untilMs: next === undefined ? untilMs : timeOf(next),
+      untilMs: next === undefined ? untilRecordedMs : timeOf(next),
       status: statuses[indexOf(start)]!,
       totals: indexOf(start) === flapping ? totalsOf(rows[row++]!) : undefined,
     };

@@ -36,8 +36,8 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
 }
 
 /** The servers have had no leader since this time, in Unix milliseconds. */
-export function recordLeaderless(change: RecordChange, sinceMs: number): void {
-  change.state.recordTime = withGap(timeOf(change), recordedOf(change, sinceMs));
+export function recordLeaderless(change: RecordChange, sinceWallMs: number): void {
+  change.state.recordTime = withGap(timeOf(change), recordedOf(change, sinceWallMs));
 }
 
 /** Records what the catalog has for a node now. `observedWallMs`: when that became true, in Unix milliseconds. */

@@ -37,8 +37,8 @@ function addEarlier(
   const shiftMs = present.ownSinceRecordedMs - wallOf(present, present.ownSinceRecordedMs);
   const recordedOf = (savedRecordedMs: number) => wallOf(savedTime, savedRecordedMs) + shiftMs;
   const sinceRecordedMs = recordedOf(savedTime.sinceRecordedMs);
-  const endMs = Math.min(recordedOf(savedTime.nowRecordedMs), present.ownSinceRecordedMs);
-  if (sinceRecordedMs >= endMs) return;
+  const endRecordedMs = Math.min(recordedOf(savedTime.nowRecordedMs), present.ownSinceRecordedMs);
+  if (sinceRecordedMs >= endRecordedMs) return;
   const time = { ...present, sinceRecordedMs: Math.min(present.sinceRecordedMs, sinceRecordedMs) };
   state.recordTime = time;
   for (const kind of subjectKinds) {
@@ -50,7 +50,7 @@ function addEarlier(
         statusNow(row) === 'absent' ? recordedOf(row.recent.at(-1)![0]) : time.nowRecordedMs;
       const own = trackOf(tracks, name) ?? emptyTrack(removedRecordedMs);
       const missed = row.missed && ([recordedOf(row.missed[0]), recordedOf(row.missed[1])] as const);
-      const untilMs = Math.min(endMs, own.recent[0]![0]);
+      const untilMs = Math.min(endRecordedMs, own.recent[0]![0]);
       // The usual case must not unpack a year of every node in one command.
       const isPastTaken =
         savedTime.aheadMs === 0 && shiftMs === 0 && own.past === null && row.recent[0]![0] < untilMs;
@@ -66,18 +66,18 @@ function addEarlier(
   }
 }
 
-/** The past of `own`, with the time before `endMs` from `earlier`. */
-function withEarlier(own: Track, earlier: readonly Period[], endMs: number): Period[] {
+/** The past of `own`, with the time before `endRecordedMs` from `earlier`. */
+function withEarlier(own: Track, earlier: readonly Period[], endRecordedMs: number): Period[] {
   const [recentRecordedMs] = own.recent[0]!;
   const taken = earlier
-    .filter(({ fromMs }) => fromMs < endMs)
-    .map((period) => clipped(period, period.fromMs, Math.min(period.untilMs, endMs)));
+    .filter(({ fromMs }) => fromMs < endRecordedMs)
+    .map((period) => clipped(period, period.fromMs, Math.min(period.untilMs, endRecordedMs)));
   const kept = pastPeriods(own.past, recentRecordedMs)
-    .filter(({ untilMs }) => untilMs > endMs)
-    .map((period) => clipped(period, Math.max(period.fromMs, endMs), period.untilMs));
+    .filter(({ untilMs }) => untilMs > endRecordedMs)
+    .map((period) => clipped(period, Math.max(period.fromMs, endRecordedMs), period.untilMs));
   if (taken.length === 0) return pastPeriods(own.past, recentRecordedMs);
   const status = taken.at(-1)!.status === 'absent' ? 'absent' : 'unknown';
-  const between = { fromMs: endMs, untilMs: kept[0]?.fromMs ?? recentRecordedMs, status } as const;
+  const between = { fromMs: endRecordedMs, untilMs: kept[0]?.fromMs ?? recentRecordedMs, status } as const;
   return joined([...taken, between, ...kept]);
 }
 

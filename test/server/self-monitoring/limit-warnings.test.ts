@@ -78,7 +78,8 @@ const tables: Record<
     'the join token with the id "ab12"',
   ],
   silences: [
-    (state, n) => putIn(state.silences, n, { by: 'deploy', startMs, durationMs: 1, recurring: null }),
+    (state, n) =>
+      putIn(state.silences, n, { by: 'deploy', startWallMs: startMs, durationMs: 1, recurring: null }),
     'the author "deploy"',
   ],
   cursors: [(state, n) => putIn(state.cursors, n, 0), 'the name "job-*"'],
