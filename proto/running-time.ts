@@ -1,5 +1,5 @@
 /**
- * A timer that counts only the time in which this process runs. After a pause (SIGSTOP, a migrated virtual
+ * A timer and a clock that count only the time in which this process runs. After a pause (SIGSTOP, a migrated virtual
  * machine, a blocked event loop) an ordinary timer fires before the data that arrived during the pause is
  * read, so a service that has responded would be reported as timed out.
  */
@@ -37,4 +37,49 @@ export function afterRunning(clock: Pick<Clock, 'nowMs' | 'after'>, delayMs: num
   };
   let timer = wait();
   return { cancel: () => timer.cancel() };
+}
+
+/**
+ * A monotonic clock that stands still while this process is paused. A server measures with it how long others have been silent, because
+ * the server cannot read their messages during its own pause and must not blame them for that time.
+ *
+ * The clock has no timer. Its owner reads it regularly, and a gap between two readings counts as at most `gapMsMax`. For example, with a
+ * limit of 1 s, a pause of an hour advances the clock by 1 s. So the clock may be slower than real time, but never faster. Do not use it
+ * for a promise that must end in real time, such as Raft's lease.
+ */
+export class RunningClock {
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #gapMsMax: number;
+  #lastReadMs: number;
+  #totalMs = 0;
+  #lapMs = 0;
+
+  /** `gapMsMax` is the longest time between two readings that the owner expects without a pause. */
+  constructor(clock: Pick<Clock, 'nowMs'>, gapMsMax: number) {
+    this.#clock = clock;
+    this.#gapMsMax = gapMsMax;
+    this.#lastReadMs = clock.nowMs();
+  }
+
+  /** Milliseconds for which the process has run since this clock was created. */
+  nowMs(): number {
+    this.#advance();
+    return this.#totalMs;
+  }
+
+  /** Milliseconds for which the process has run since the previous call of this method, or since this clock was created. */
+  lapMs(): number {
+    this.#advance();
+    const lapMs = this.#lapMs;
+    this.#lapMs = 0;
+    return lapMs;
+  }
+
+  #advance(): void {
+    const readMs = this.#clock.nowMs();
+    const passedMs = Math.min(readMs - this.#lastReadMs, this.#gapMsMax);
+    this.#lastReadMs = readMs;
+    this.#totalMs += passedMs;
+    this.#lapMs += passedMs;
+  }
 }

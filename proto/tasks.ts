@@ -1,6 +1,6 @@
 /** Loops for background tasks. A task is an async function that ends when its signal aborts. */
 import { type ExpectedError, isExpected } from './errors.ts';
-import type { Clock } from './host.ts';
+import type { Clock, Random } from './host.ts';
 import { sleep } from './notifier.ts';
 
 export interface LoopOptions {
@@ -36,6 +36,51 @@ export function every(options: LoopOptions, run: () => void | Promise<void>): Pr
     await run();
     return false;
   });
+}
+
+export interface BackoffOptions {
+  /** The wait after the first failure. */
+  readonly firstMs: number;
+  /** The longest wait. Leave it out only if every call passes its own limit. */
+  readonly maxMs?: number;
+  /** Shortens each wait by a random amount of up to half, so that many agents do not retry at the same moment. Default: exact waits. */
+  readonly random?: Pick<Random, 'unit'>;
+}
+
+/**
+ * The waits between the attempts of something that keeps failing. Each wait is twice as long as the one before, up to a limit: with
+ * `firstMs` 250 and `maxMs` 1,000 they are 250, 500, 1,000, 1,000, … milliseconds.
+ */
+export class Backoff {
+  readonly #options: BackoffOptions;
+  #failures = 0;
+
+  constructor(options: BackoffOptions) {
+    this.#options = options;
+  }
+
+  /** Number of calls of `nextMs` since the last `reset`. */
+  get failures(): number {
+    return this.#failures;
+  }
+
+  /** Counts a failure and returns the wait before the next attempt. `maxMs` replaces the limit for this wait. */
+  nextMs(maxMs?: number): number {
+    this.#failures += 1;
+    return this.waitMs(this.#failures, maxMs);
+  }
+
+  /** The wait after this number of failures in a row (at least 1), for a caller that counts the failures itself. */
+  waitMs(failures: number, maxMs = this.#options.maxMs ?? Number.POSITIVE_INFINITY): number {
+    const { firstMs, random } = this.#options;
+    const fullMs = Math.min(maxMs, firstMs * 2 ** (failures - 1));
+    return random === undefined ? fullMs : fullMs * (0.5 + random.unit() / 2);
+  }
+
+  /** Call this after a success: the next wait is the shortest again. */
+  reset(): void {
+    this.#failures = 0;
+  }
 }
 
 /** Calls `cleanUp` when the signal aborts, or at once if it has aborted. */

@@ -3,6 +3,7 @@
  * knew are gone. The agent asks the servers after its start, and again and again while it is cut off. It then takes their
  * gossip keys, stores their addresses and joins them. If no server admits it, it logs the cause and the command that repairs it.
  */
+
 import type { Admission } from '../../proto/enrollment/exchange.ts';
 import { messageOf } from '../../proto/errors.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
@@ -10,6 +11,7 @@ import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { scaleFactor } from '../../proto/sync-interval.ts';
+import { Backoff } from '../../proto/tasks.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { KeyringCopy } from '../gossip-runtime/thread-messages.ts';
 import { type Lockout, needsRepair } from './ask-to-rejoin.ts';
@@ -53,7 +55,7 @@ export class Rejoin {
     const { clock, random, gossip, isCutOff, serversInGossip } = this.#ports;
     // Also a host that is not cut off may have missed the last step of a rotation, and would keep accepting the old key.
     const hasReason = () => isCutOff() || (!this.#isConfirmed && serversInGossip().length > 0);
-    let retryMs = lookMs;
+    const backoff = new Backoff({ firstMs: lookMs, random });
     let isDue = true;
     await sleep(clock, lookMs * (0.5 + random.unit()), signal);
     while (!signal.aborted) {
@@ -61,10 +63,11 @@ export class Rejoin {
       await this.#rememberNewServers();
       const hadReason = hasReason();
       if (!hadReason) {
-        retryMs = lookMs;
+        backoff.reset();
         this.#logged = null;
-      } else if (isDue) retryMs = Math.min(2 * retryMs, retryMsMax * scaleFactor(gossip.members().length));
-      await sleep(clock, hadReason ? retryMs * (0.5 + random.unit() / 2) : lookMs, signal);
+      }
+      const waitMs = hadReason ? backoff.nextMs(retryMsMax * scaleFactor(gossip.members().length)) : lookMs;
+      await sleep(clock, waitMs, signal);
       isDue = hadReason && hasReason();
     }
   }

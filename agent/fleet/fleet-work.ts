@@ -2,6 +2,7 @@
  * Keeps the fleet checks and targets of this agent as the servers have them. A stream from its server says when they may have changed,
  * and the leader then sends them. They are stored, so that they also run without servers and after a restart.
  */
+
 import type { RunReport } from '../../checks/reports.ts';
 import type { OutputLimits } from '../../checks/scheduled-check.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
@@ -14,6 +15,7 @@ import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { FleetPolicy } from '../../proto/schema/fleet-rights.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { AgentWork } from '../../proto/schema/rpc/fleet.ts';
+import { Backoff } from '../../proto/tasks.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
 import type { StoredValue } from '../local/registrations.ts';
 import { admit } from './admit.ts';
@@ -128,39 +130,39 @@ export class FleetWork {
   async #watch(stopping: AbortSignal): Promise<void> {
     const { identity, rpc } = this.#ports;
     const agent = { node: identity.node, nodeId: identity.nodeId };
-    let failures = 0;
+    const backoff = this.#newBackoff();
     while (!stopping.aborted) {
       this.#stream = new AbortController();
       const { signal } = this.#stream;
       try {
         for await (const _ of rpc().stream('fleet.indexes', agent, { signal })) {
-          failures = 0;
+          backoff.reset();
           this.#fetchSoon();
         }
       } catch (error) {
         if (!isExpected(error) && !signal.aborted) throw error;
       }
-      await sleep(this.#ports.clock, this.#retryMs(failures++), signal);
+      await sleep(this.#ports.clock, backoff.nextMs(), signal);
     }
   }
 
   async #update(signal: AbortSignal): Promise<void> {
     const { logger } = this.#ports;
-    let failures = 0;
+    const backoff = this.#newBackoff();
     while (!signal.aborted) {
       if (this.#mustAdmit) await this.#admit();
       else if (!this.#mustFetch) await this.#waitForChange(signal);
       else {
         try {
           await this.#fetch();
-          failures = 0;
+          backoff.reset();
         } catch (error) {
           if (!isExpected(error)) throw error;
           // Anti-entropy reports when the servers do not answer.
-          const level = error.code === 'PROTOCOL' && failures === 0 ? 'warn' : 'debug';
+          const level = error.code === 'PROTOCOL' && backoff.failures === 0 ? 'warn' : 'debug';
           logger[level](`cannot get the fleet checks and targets of this agent: ${error.message}`);
           this.#mustFetch = true;
-          await this.#wanted.wait(this.#retryMs(failures++), signal);
+          await this.#wanted.wait(backoff.nextMs(), signal);
         }
       }
     }
@@ -195,8 +197,8 @@ export class FleetWork {
     this.#targets.set(this.#admitted.targets, outputLimits());
   }
 
-  #retryMs(failures: number): number {
-    return Math.min(retryMsMax, retryMsMin * 2 ** failures) * (0.5 + this.#ports.random.unit() / 2);
+  #newBackoff(): Backoff {
+    return new Backoff({ firstMs: retryMsMin, maxMs: retryMsMax, random: this.#ports.random });
   }
 }
 

@@ -2,10 +2,12 @@
  * `retry_join`, as in Consul: while gossip knows no server, the configured addresses are tried again, first after a second
  * and then at the configured interval. The addresses of `start_join` are tried once, before the others.
  */
+
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
+import { Backoff } from '../../proto/tasks.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { JoinResult } from '../gossip/membership.ts';
 
@@ -31,7 +33,8 @@ export class RetryJoin {
   readonly #clock: Clock;
   readonly #logger: Logger;
   #config: JoinConfig;
-  #retryMs = firstRetryMs;
+  /** The limit is `retry_interval`, which a reload can change. */
+  readonly #backoff = new Backoff({ firstMs: firstRetryMs });
   readonly #stopping = new AbortController();
   #wasAlone = false;
   #hasTried = false;
@@ -59,7 +62,6 @@ export class RetryJoin {
   /** After a reload. */
   configure(config: JoinConfig): void {
     this.#config = config;
-    this.#retryMs = Math.min(this.#retryMs, config.retryIntervalMs);
   }
 
   async #start(gossip: RetryJoinGossip): Promise<void> {
@@ -71,23 +73,25 @@ export class RetryJoin {
     }
     const { signal } = this.#stopping;
     while (!signal.aborted) {
-      const waitMs = this.#retryMs;
-      await this.#attempt(gossip, waitMs);
+      const waitMs = await this.#attempt(gossip);
       await sleep(this.#clock, waitMs, signal);
     }
   }
 
-  async #attempt(gossip: RetryJoinGossip, waitMs: number): Promise<void> {
+  /** Joins the configured addresses if the agent knows no server. Resolves with the time to wait before the next call. */
+  async #attempt(gossip: RetryJoinGossip): Promise<number> {
+    let waitMs = firstRetryMs;
     // The first attempt is always made: a known server may have restarted at the same time and know no other member yet.
     if (this.#hasTried && gossip.hasServer()) {
       if (this.#wasAlone) this.#logger.info('found a server');
       this.#wasAlone = false;
-      this.#retryMs = firstRetryMs;
+      this.#backoff.reset();
     } else if (this.#config.retryJoin.length > 0) {
-      this.#retryMs = Math.min(this.#config.retryIntervalMs, waitMs * 2);
+      waitMs = this.#backoff.nextMs(this.#config.retryIntervalMs);
       await this.#join(gossip, waitMs);
     } else if (this.#hasTried) this.#logAlone();
     this.#hasTried = true;
+    return waitMs;
   }
 
   /** A service that was started before `rollcall enroll` looks healthy to systemd. A server says itself what it waits for. */

@@ -1,10 +1,12 @@
 /** Reads the event log as one stream: when a server fails, the stream continues at another one after the last offset. */
+
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { EventFilter, Rpc, ServerStatus } from '../../proto/rpc.ts';
 import type { StreamRecord } from '../../proto/schema/event.ts';
 import { positionOf } from '../../proto/schema/stream-position.ts';
+import { Backoff } from '../../proto/tasks.ts';
 
 /** Delay before the next attempt; doubled each time up to the maximum. */
 const retryMsMin = 50;
@@ -57,7 +59,10 @@ export async function* followEvents(
   const onlyNew = request.after === null && cursor === undefined;
   let { after, logId } = onlyNew ? await currentOffset(rpc, request.logId) : request;
   let hasStarted = onlyNew || retryFromStart;
-  let retryMs = retryMsMin;
+  const backoff = new Backoff({
+    firstMs: retryMsMin,
+    maxMs: cursor === undefined ? retryMsMax : cursorRetryMsMax,
+  });
   while (!signal.aborted) {
     try {
       for await (const record of rpc.stream(
@@ -66,7 +71,7 @@ export async function* followEvents(
         { signal },
       )) {
         hasStarted = true;
-        retryMs = retryMsMin;
+        backoff.reset();
         if ('Offset' in record && after !== null && record.Offset <= after) continue;
         after = positionOf(record, after);
         yield record;
@@ -78,8 +83,7 @@ export async function* followEvents(
       if (!canRetry) throw error;
     }
     if (signal.aborted) return;
-    await sleep(clock, retryMs, signal);
-    retryMs = Math.min(cursor === undefined ? retryMsMax : cursorRetryMsMax, retryMs * 2);
+    await sleep(clock, backoff.nextMs(), signal);
   }
 }
 

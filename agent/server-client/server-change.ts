@@ -2,11 +2,13 @@
  * Decides when a connected agent changes its server: when that has no leader, or is not the assigned one. The old connection is
  * used until another server has confirmed that it has a leader, so nothing changes while no server has one.
  */
+
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Random, Timer } from '../../proto/host.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { RpcConnection } from '../../proto/rpc/client.ts';
 import type { Rpc, ServerStatus } from '../../proto/rpc.ts';
+import { Backoff } from '../../proto/tasks.ts';
 
 const statusTimeoutMs = 1_000;
 /** Least time between two searches for a server with a leader. Doubled while none is found, because all agents search. */
@@ -53,11 +55,11 @@ export class ServerChange<Server> {
   readonly #searchEnded: Notifier;
   #isSearching = false;
   #nextSearchMs = Number.NEGATIVE_INFINITY;
-  #searchMs = searchMsMin;
+  readonly #searchBackoff = new Backoff({ firstMs: searchMsMin, maxMs: searchMsMax });
   #watchTimer: Timer | undefined;
   #watchEndMs = 0;
   #rebalanceTimer: Timer | undefined;
-  #rebalanceMs = rebalanceMsMin;
+  readonly #rebalanceBackoff = new Backoff({ firstMs: rebalanceMsMin, maxMs: rebalanceMsMax });
 
   constructor(host: ServerChangeHost<Server>) {
     this.#host = host;
@@ -93,8 +95,9 @@ export class ServerChange<Server> {
   rebalanceLater(): void {
     const { clock, random, current } = this.#host;
     if (current() === undefined || this.#rebalanceTimer !== undefined) return;
-    const spreadMs = this.#rebalanceMs + this.#spreadMs('rebalance');
-    this.#rebalanceTimer = clock.after(this.#rebalanceMs + spreadMs * random.unit(), () => {
+    const waitMs = this.#rebalanceBackoff.nextMs();
+    const spreadMs = waitMs + this.#spreadMs('rebalance');
+    this.#rebalanceTimer = clock.after(waitMs + spreadMs * random.unit(), () => {
       this.#rebalanceTimer = undefined;
       void this.#rebalance();
     });
@@ -126,24 +129,22 @@ export class ServerChange<Server> {
     const isCertain = noLeader === 'reported' && spreadMs === 0;
     const isNeeded = async () => isCertain || (await statusWithLeader(from)) === undefined;
     if (others().length === 0 || !(await isNeeded())) {
-      this.#searchMs = searchMsMin;
+      this.#searchBackoff.reset();
       return;
     }
     for (const server of others()) {
       // Asks again, because an election may just have ended. Calls that wait on the old server fail and are repeated.
       if (current() === from && (await this.#change(from, server, isNeeded))) void from.close();
     }
-    if (current() !== from) this.#searchMs = searchMsMin;
-    this.#nextSearchMs = clock.nowMs() + this.#searchMs;
-    this.#searchMs = Math.min(searchMsMax, this.#searchMs * 2);
+    if (current() !== from) this.#searchBackoff.reset();
+    this.#nextSearchMs = clock.nowMs() + this.#searchBackoff.nextMs();
   }
 
   async #rebalance(): Promise<void> {
     const { current, assigned, isTransferring } = this.#host;
     const from = current();
     const server = assigned();
-    this.#rebalanceMs =
-      server === undefined ? rebalanceMsMin : Math.min(rebalanceMsMax, this.#rebalanceMs * 2);
+    if (server === undefined) this.#rebalanceBackoff.reset();
     if (from === undefined || server === undefined) return;
     const appliedMin = ((await statusWithLeader(from))?.applied ?? 0) - lagEntriesMax;
     const isReady = async ({ applied }: ServerStatus) => applied >= appliedMin && !isTransferring();

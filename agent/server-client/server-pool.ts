@@ -2,6 +2,7 @@
  * The connection of a client agent to the servers. It uses one server until that one fails or leaves, or `server-change.ts` finds a
  * better one. The servers are known from gossip. If none of those answers, the ones that it knew earlier are tried in the background.
  */
+
 import { setMaxListeners } from 'node:events';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Endpoint, Random, Timer } from '../../proto/host.ts';
@@ -18,6 +19,7 @@ import type {
   RpcStreams,
   StreamMethod,
 } from '../../proto/rpc.ts';
+import { Backoff } from '../../proto/tasks.ts';
 import { ServerChange, type ServerConnection } from './server-change.ts';
 import { StandbyConnections } from './standby-connections.ts';
 
@@ -86,7 +88,7 @@ export class ServerPool implements Rpc {
   #retry: Timer | undefined;
   #isFirstRound = true;
   #isTryingSaved = false;
-  #failedRounds = 0;
+  readonly #backoff: Backoff;
   #failedAtMs = Number.NEGATIVE_INFINITY;
   /** Runs for one pending call at a time. */
   #slowCall: Timer | undefined;
@@ -101,6 +103,7 @@ export class ServerPool implements Rpc {
     // Each call that waits for a server listens to it.
     setMaxListeners(0, this.#abort.signal);
     this.#ports = ports;
+    this.#backoff = new Backoff({ firstMs: retryMsMin, maxMs: retryMsMax, random: ports.random });
     this.#reachableCount = ports.servers().length;
     this.#disconnectedSinceWallMs = ports.clock.wallMs();
     const isOther = ({ name }: KnownServer) => name !== this.#current?.server.name;
@@ -167,7 +170,7 @@ export class ServerPool implements Rpc {
       this.#rebalanceLater();
     }
     if (this.#current === undefined && servers.length > 0) {
-      this.#failedRounds = 0;
+      this.#backoff.reset();
       this.#failedAtMs = Number.NEGATIVE_INFINITY;
       this.#connect();
     }
@@ -346,7 +349,7 @@ export class ServerPool implements Rpc {
     const isReachable = this.#ports.servers().some((known) => known.nodeId === nodeId);
     const current = { server: { nodeId, name: node, address: server.address }, connection, isReachable };
     this.#current = current;
-    this.#failedRounds = 0;
+    this.#backoff.reset();
     this.#disconnectedSinceWallMs = null;
     this.#lastFailure = '';
     connection.onUnusable(() => this.#onLost(current));
@@ -369,11 +372,8 @@ export class ServerPool implements Rpc {
 
   #retryLater(): void {
     if (this.#abort.signal.aborted) return;
-    const { clock, random } = this.#ports;
-    const waitMs = Math.min(retryMsMax, retryMsMin * 2 ** this.#failedRounds) * (0.5 + random.unit() / 2);
-    this.#failedRounds += 1;
     this.#retry?.cancel();
-    this.#retry = clock.after(waitMs, () => this.#connect());
+    this.#retry = this.#ports.clock.after(this.#backoff.nextMs(), () => this.#connect());
   }
 
   #candidates(): readonly KnownServer[] {

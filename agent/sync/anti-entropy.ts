@@ -10,6 +10,7 @@
  *
  * There is one request at a time: a comparison that overtook a batch would set the catalog back for a moment.
  */
+
 import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
 import type { Clock, Random, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
@@ -19,6 +20,7 @@ import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts
 import { revisionBefore } from '../../proto/schema/journal-revision.ts';
 import { hashRows } from '../../proto/schema/rows-digest.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
+import { Backoff } from '../../proto/tasks.ts';
 import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
 import type { Journal } from './journal.ts';
 
@@ -72,7 +74,7 @@ export class AntiEntropy {
   /** Consecutive comparisons that found a difference. */
   #differences = 0;
   #working: Promise<void> | undefined;
-  #failures = 0;
+  readonly #backoff: Backoff;
   #lastFailure = '';
   #comparedAtWallMs: number | null = null;
   /** The servers have delayed a request since the journal was last empty. */
@@ -85,6 +87,7 @@ export class AntiEntropy {
 
   constructor(ports: AntiEntropyPorts) {
     this.#ports = ports;
+    this.#backoff = new Backoff({ firstMs: retryMsMin, maxMs: retryMsMax, random: ports.random });
     this.#sender = new BatchSender(ports);
   }
 
@@ -115,7 +118,7 @@ export class AntiEntropy {
   status(): SyncStatus {
     return {
       comparedAtWallMs: this.#comparedAtWallMs,
-      failures: this.#failures,
+      failures: this.#backoff.failures,
       lastFailure: this.#lastFailure,
     };
   }
@@ -280,15 +283,17 @@ export class AntiEntropy {
 
   #onSuccess(): void {
     if (this.#ports.journal.length === 0) this.#isThrottled = false;
-    if (this.#failures > 0 && !this.#isThrottled) this.#ports.logger.info('sync with the servers resumed');
-    this.#failures = 0;
+    if (this.#backoff.failures > 0 && !this.#isThrottled)
+      this.#ports.logger.info('sync with the servers resumed');
+    this.#backoff.reset();
     this.#lastFailure = '';
   }
 
   #onFailure(error: ExpectedError): void {
     if (this.#stopped) return;
-    const { clock, random, logger } = this.#ports;
-    const backoffMs = Math.min(retryMsMax, retryMsMin * 2 ** this.#failures) * (0.5 + random.unit() / 2);
+    const { clock, logger } = this.#ports;
+    const earlierFailures = this.#backoff.failures;
+    const backoffMs = this.#backoff.nextMs();
     // At most `retryMsMax`, because a new leader or a raised limit ends the wait early.
     const retryMs = Math.min(retryMsMax, Math.max(retryMsMin, retryAfterMsOf(error) ?? backoffMs));
     // A name conflict, a missing right or an invalid row needs an operator. Other errors often end by themselves.
@@ -299,13 +304,12 @@ export class AntiEntropy {
     } else if (isRefused && this.#lastFailure !== error.message) {
       const key = error.status === 403 ? ' (the token is acl.tokens.agent)' : '';
       logger.warn(`the servers reject the services and checks of this agent: ${error.message}${key}`);
-    } else if (!isRefused && this.#failures === failuresBeforeWarning) {
+    } else if (!isRefused && earlierFailures === failuresBeforeWarning) {
       logger.warn(
         `cannot send services and checks to the servers: ${error.message}; see \`rollcall doctor\``,
       );
     }
     logger.debug(`sync failed: ${error.message}`, { retryMs: Math.round(retryMs) });
-    this.#failures += 1;
     this.#lastFailure = error.message;
     this.#retryTimer = clock.after(retryMs, () => {
       this.#retryTimer = undefined;

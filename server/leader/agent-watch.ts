@@ -7,7 +7,9 @@
  *
  * The next anti-entropy run of the agent replaces or removes the check, like every check that the agent does not have.
  */
+
 import { isExpected, messageOf } from '../../proto/errors.ts';
+import { RunningClock } from '../../proto/running-time.ts';
 import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
 import type { NodeRow, OwnCheck } from '../../proto/schema/catalog.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
@@ -27,7 +29,9 @@ const serverTimeoutMs = 1_500;
 
 export class AgentWatch {
   readonly #leader: LeaderContext;
-  /** Time until a node is reported, by name. It is counted in ticks, so that a pause of this server does not count. */
+  /** Agents cannot sync while this server is paused, so that time does not count against them. */
+  readonly #running: RunningClock;
+  /** Time that each agent has left to sync before it is reported, by node name. */
   #remainingMs = new Map<string, number>();
   /** Status changes that the catalog lacks, by node. `waitedMs` is null once the agent has synced: then the hint was old or false. */
   readonly #hints = new Map<string, { readonly hint: CheckHint; waitedMs: number | null }>();
@@ -36,6 +40,7 @@ export class AgentWatch {
 
   constructor(leader: LeaderContext) {
     this.#leader = leader;
+    this.#running = new RunningClock(leader.clock, tickMs);
   }
 
   /** Runs until `signal` aborts at the end of the term. */
@@ -59,25 +64,26 @@ export class AgentWatch {
     const members = this.#leader.gossip.members();
     // An agent may know more members than this server, and then has a longer interval.
     const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * members.length) + graceMs;
+    const passedMs = this.#running.lapMs();
     const before = this.#remainingMs;
     this.#remainingMs = new Map();
     for (const member of members) {
       const row = this.#aliveRow(member);
       if (row === undefined) continue;
-      const remainingMs = (before.get(row.name) ?? timeoutMs) - tickMs;
+      const remainingMs = (before.get(row.name) ?? timeoutMs) - passedMs;
       this.#remainingMs.set(row.name, remainingMs);
       if (remainingMs < 0) void this.#writeUnsynced(row);
-      else if (this.#countMissingChange(member) >= hintMs) void this.#verifyUnsynced(row.name);
+      else if (this.#countMissingChange(member, passedMs) >= hintMs) void this.#verifyUnsynced(row.name);
     }
     for (const node of this.#hints.keys()) if (!this.#remainingMs.has(node)) this.#hints.delete(node);
   }
 
   /** Called once per tick. Returns the milliseconds for which the catalog has lacked a status change of this member. */
-  #countMissingChange({ name, checkHint: hint }: GossipMember): number {
+  #countMissingChange({ name, checkHint: hint }: GossipMember, passedMs: number): number {
     if (hint === undefined) return 0;
     const known = this.#hints.get(name);
     if (known !== undefined && known.waitedMs !== null) {
-      known.waitedMs += tickMs;
+      known.waitedMs += passedMs;
       return known.waitedMs;
     }
     const isMissing = this.#leader.state().catalog.check(name, hint.check)?.status !== hint.to;

@@ -1,17 +1,19 @@
 /**
- * Ends sessions that are not renewed. Renewals are not replicated: only the leader knows them, on its monotonic clock, and a new leader gives
+ * Ends sessions that are not renewed. Renewals are not replicated: only the leader knows them, and a new leader gives
  * every session its full time again. Also starts and ends the lock delays and the waits for restarts.
  */
+
 import { isExpected } from '../../proto/errors.ts';
 import type { SessionRow } from '../../proto/rpc.ts';
+import { RunningClock } from '../../proto/running-time.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import { hasDueWait } from '../fsm/kv/sessions.ts';
 import { tableIndex } from '../fsm/state.ts';
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 200;
-/** A longer time between two runs is a pause of this process, in which renewals could not be read. */
-const pauseMs = 1_000;
+/** The most that a pause of this server takes from a session. Renewals cannot be read during a pause. */
+const pauseMsMax = 1_000;
 /** In one command. */
 const expiredMax = 1_000;
 
@@ -22,13 +24,13 @@ export class SessionExpiry {
   /** Of the last renewal by session id, or of the run that first saw the session. */
   readonly #renewedMs = new Map<string, number>();
   #expiring: { readonly ids: ReadonlySet<string>; readonly written: Promise<unknown> } | null = null;
-  #lastRunMs: number;
+  readonly #running: RunningClock;
   /** Of the table of sessions, at the last event. */
   #seenIndex = 0;
 
   constructor(leader: Leader, signal: AbortSignal) {
     this.#leader = leader;
-    this.#lastRunMs = leader.clock.nowMs();
+    this.#running = new RunningClock(leader.clock, pauseMsMax);
     void every({ clock: leader.clock, signal, intervalMs }, () => this.#run());
     onAbort(
       signal,
@@ -41,7 +43,7 @@ export class SessionExpiry {
     // Its end is on its way, and a client must not be told that it has more time.
     if (this.#expiring?.ids.has(id)) await this.#expiring.written;
     const session = this.#leader.state().sessions.get(id) ?? null;
-    if (session !== null && session.ttlMs > 0) this.#renewedMs.set(id, this.#leader.clock.nowMs());
+    if (session !== null && session.ttlMs > 0) this.#renewedMs.set(id, this.#running.nowMs());
     return session;
   }
 
@@ -80,13 +82,8 @@ export class SessionExpiry {
 
   #expired(): string[] {
     const { sessions } = this.#leader.state();
-    const nowMs = this.#leader.clock.nowMs();
-    const pausedMs = nowMs - this.#lastRunMs > pauseMs ? nowMs - this.#lastRunMs : 0;
-    this.#lastRunMs = nowMs;
-    for (const [id, renewedMs] of this.#renewedMs) {
-      if (!sessions.has(id)) this.#renewedMs.delete(id);
-      else if (pausedMs > 0) this.#renewedMs.set(id, Math.min(nowMs, renewedMs + pausedMs));
-    }
+    const nowMs = this.#running.nowMs();
+    for (const id of this.#renewedMs.keys()) if (!sessions.has(id)) this.#renewedMs.delete(id);
     const expired: string[] = [];
     for (const { id, ttlMs } of sessions.values()) {
       if (ttlMs === 0) continue;

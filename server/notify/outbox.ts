@@ -5,6 +5,7 @@
  * probed with one notice at a time. After the first success all others follow. A rate limit or wrong credentials start the probing
  * at once. New critical problems are sent first.
  */
+import { Backoff } from '../../proto/tasks.ts';
 import type { DeliveryResult } from './notification.ts';
 import type { Notice } from './records.ts';
 
@@ -46,7 +47,7 @@ export function isUrgent({ kind, severity }: Notice): boolean {
 export type Outcome = 'delivered' | 'failed' | 'retry';
 
 export class Outbox {
-  readonly #random: () => number;
+  readonly #backoff: Backoff;
   /** By lane, in order. */
   readonly #lanes = new Map<string, Waiting[]>();
   /** The lanes with an urgent notice. */
@@ -73,7 +74,7 @@ export class Outbox {
   /** `backlog`: number of notices from which they are combined; infinite if they never are. */
   constructor(random: () => number, backlog: number) {
     this.#backlog = backlog;
-    this.#random = random;
+    this.#backoff = new Backoff({ firstMs: retryMs.first, maxMs: retryMs.max, random: { unit: random } });
   }
 
   /** Number of notices that are not delivered. */
@@ -181,7 +182,7 @@ export class Outbox {
     this.#sending -= 1;
     if (result.kind === 'retry' && result.accepted !== undefined) {
       first.attempts += 1;
-      first.notBeforeClusterMs = nowClusterMs + this.#backOff(first.attempts);
+      first.notBeforeClusterMs = nowClusterMs + this.#backoff.waitMs(first.attempts);
       this.#noteAnswer(result.reason, nowClusterMs);
       if (first.attempts < partialAttemptsMax || lane.length === 1) return 'retry';
     } else if (result.kind === 'retry') {
@@ -237,22 +238,17 @@ export class Outbox {
       afterMs === undefined ? reason : `${reason} (Retry-After: ${Math.ceil(afterMs / 1_000)} s)`;
     const isWorking = nowClusterMs - this.#succeededClusterMs < retryMs.max;
     waiting.notBeforeClusterMs =
-      nowClusterMs + this.#backOff(waiting.attempts, isWorking ? workingRetryMsMax : retryMs.max);
+      nowClusterMs + this.#backoff.waitMs(waiting.attempts, isWorking ? workingRetryMsMax : retryMs.max);
     // What the receiver asks for is meant for all requests.
     if (afterMs !== undefined) this.#retryAfterClusterMs = nowClusterMs + afterMs;
     if (!this.#isProbing) return;
     const pauseMs =
       this.#refusal === null
-        ? this.#backOff(this.#failures - probingAfter + 1)
-        : this.#backOff(this.#failures, refusedRetryMsMax[this.#refusal]);
+        ? this.#backoff.waitMs(this.#failures - probingAfter + 1)
+        : this.#backoff.waitMs(this.#failures, refusedRetryMsMax[this.#refusal]);
     this.#probeAtClusterMs = nowClusterMs + pauseMs;
     // The pause of the receiver replaces those of its notices.
     waiting.notBeforeClusterMs = 0;
-  }
-
-  /** Doubles with each attempt; between half of it and all of it, so that not everything is sent at the same moment. */
-  #backOff(attempts: number, maxMs = retryMs.max): number {
-    return Math.min(maxMs, retryMs.first * 2 ** Math.min(attempts - 1, 20)) * (0.5 + this.#random() / 2);
   }
 
   #remove(lane: Waiting[], name: string): void {

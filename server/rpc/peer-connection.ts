@@ -6,6 +6,7 @@
  * Both servers dial. When there are two connections, both sides keep the one that the server with the lower id dialed, so they
  * need not negotiate. A connection to an earlier process of the peer is always replaced.
  */
+
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Endpoint, Timer } from '../../proto/host.ts';
 import type { RaftMessage, ServerId } from '../../proto/raft.ts';
@@ -14,6 +15,7 @@ import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import { HandshakeError } from '../../proto/rpc/handshake/handshake-error.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { afterRunning } from '../../proto/running-time.ts';
+import { Backoff } from '../../proto/tasks.ts';
 
 /** Shortest and longest wait between two attempts. */
 const redialMsMin = 50;
@@ -39,7 +41,7 @@ export class PeerConnection {
   #connection: RpcConnection | undefined;
   #dialing: Promise<RpcConnection> | undefined;
   #redial: Timer | undefined;
-  #failures = 0;
+  readonly #backoff = new Backoff({ firstMs: redialMsMin, maxMs: redialMsMax });
   #batches: Array<readonly RaftMessage[]> = [];
   #dropped = 0;
   #stopped = false;
@@ -67,7 +69,7 @@ export class PeerConnection {
     const same = this.#address?.host === address.host && this.#address.port === address.port;
     if (same) return;
     this.#address = address;
-    this.#failures = 0;
+    this.#backoff.reset();
     this.#redial?.cancel();
     this.#redial = undefined;
     this.#dial();
@@ -127,7 +129,7 @@ export class PeerConnection {
     }
     const former = this.#connection;
     this.#connection = connection;
-    this.#failures = 0;
+    this.#backoff.reset();
     connection.onUnusable(() => this.#onUnusable(connection));
     if (former !== undefined) void former.close(drainMs);
     for (const messages of this.#batches.splice(0)) this.send(messages);
@@ -197,9 +199,7 @@ export class PeerConnection {
 
   #dialLater(): void {
     if (this.#stopped) return;
-    const waitMs =
-      Math.min(redialMsMax, redialMsMin * 2 ** this.#failures) * (0.5 + this.#host.random.unit());
-    this.#failures += 1;
+    const waitMs = this.#backoff.nextMs() * (0.5 + this.#host.random.unit());
     this.#redial?.cancel();
     this.#redial = this.#host.clock.after(waitMs, () => this.#dial());
   }

@@ -7,9 +7,11 @@
  *
  * The cluster makes progress from the second successful round in a row within one term.
  */
+
 import { isExpected } from '../../proto/errors.ts';
 import type { DiskSpace } from '../../proto/host.ts';
 import type { ServerId } from '../../proto/raft.ts';
+import { RunningClock } from '../../proto/running-time.ts';
 import type { NotifyDigests, ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
 import { every } from '../../proto/tasks.ts';
 import type { LeaderContext } from '../leader/context.ts';
@@ -42,6 +44,8 @@ const transferAfterMs = 15_000;
 /** For one term. */
 export class ProgressProbes {
   readonly #leader: LeaderContext;
+  /** Measures how long a server has failed its probes. A pause of the leader is not the fault of that server. */
+  readonly #running: RunningClock;
   #results: ReadonlyMap<ServerId, ProbeResult> = new Map();
   #rounds = 0;
   #successes = 0;
@@ -50,6 +54,7 @@ export class ProgressProbes {
 
   constructor(leader: LeaderContext) {
     this.#leader = leader;
+    this.#running = new RunningClock(leader.clock, roundMsMax);
     this.#endedMs = leader.clock.nowMs();
   }
 
@@ -73,10 +78,9 @@ export class ProgressProbes {
     const probes = membership.voters.map(async (voter) => [voter, await this.#probe(voter, period)] as const);
     const answers = await Promise.all(probes);
     if (signal.aborted) return;
-    // The time in which this process was paused does not count.
-    const elapsedMs = Math.min(clock.nowMs() - this.#endedMs, roundMsMax);
+    const passedMs = this.#running.lapMs();
     this.#results = new Map(
-      answers.map(([voter, answer]) => [voter, nextResult(this.#results.get(voter), answer, elapsedMs)]),
+      answers.map(([voter, answer]) => [voter, nextResult(this.#results.get(voter), answer, passedMs)]),
     );
     const working = answers.filter(([, { problem }]) => problem === '').map(([voter]) => voter);
     const hasMajority = working.length * 2 > answers.length;
@@ -115,12 +119,12 @@ export class ProgressProbes {
 
 type Answer = Omit<ProbeResult, 'failingMs' | 'successes'>;
 
-function nextResult(before: ProbeResult | undefined, answer: Answer, elapsedMs: number): ProbeResult {
+function nextResult(before: ProbeResult | undefined, answer: Answer, passedMs: number): ProbeResult {
   const successes = answer.problem === '' ? (before?.successes ?? 0) + 1 : 0;
   return {
     ...answer,
     notify: answer.notify ?? before?.notify ?? null,
     successes,
-    failingMs: successes >= 2 ? 0 : (before?.failingMs ?? 0) + elapsedMs,
+    failingMs: successes >= 2 ? 0 : (before?.failingMs ?? 0) + passedMs,
   };
 }

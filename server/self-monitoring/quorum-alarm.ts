@@ -2,6 +2,7 @@
  * Notifies the receivers in `on_quorum_loss` when the cluster has made no progress for a minute (see `progress-probes.ts`). Nothing can
  * be written to Raft then. So the servers take turns in the order of their ids, and each asks the others what they have delivered.
  */
+
 import { setMaxListeners } from 'node:events';
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
@@ -9,6 +10,7 @@ import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { ServerId } from '../../proto/raft.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import { RunningClock } from '../../proto/running-time.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import type { ProgressAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
 import { every } from '../../proto/tasks.ts';
@@ -60,7 +62,6 @@ export class QuorumAlarm {
   /** Another server has reported progress. The leader probes only voters, and may not reach this one. */
   #hasHeardOfProgress = false;
   #stalledMs = 0;
-  #checkedMs = 0;
   /** Number of other voters that answered the last check. */
   #answers = 0;
   /** Names of the receivers that were notified of this loss. */
@@ -82,9 +83,11 @@ export class QuorumAlarm {
 
   start(): void {
     const { clock } = this.#options;
-    this.#checkedMs = clock.nowMs();
+    const running = new RunningClock(clock, 3 * checkMs);
     this.#restored = this.#restore();
-    void every({ clock, signal: this.#stopped.signal, intervalMs: checkMs }, () => this.#check());
+    void every({ clock, signal: this.#stopped.signal, intervalMs: checkMs }, () =>
+      this.#check(running.lapMs()),
+    );
   }
 
   stop(): void {
@@ -156,11 +159,10 @@ export class QuorumAlarm {
     }
   }
 
-  async #check(): Promise<void> {
-    const { id, clock, notify } = this.#options;
-    // Does not count the time in which this process was paused.
-    this.#stalledMs += Math.min(clock.nowMs() - this.#checkedMs, 3 * checkMs);
-    this.#checkedMs = clock.nowMs();
+  /** `passedMs` is the time since the last check without the pauses of this process, which say nothing about the cluster. */
+  async #check(passedMs: number): Promise<void> {
+    const { id, notify } = this.#options;
+    this.#stalledMs += passedMs;
     this.#stalledMs = Math.min(this.#stalledMs, this.report().ageMs ?? Number.POSITIVE_INFINITY);
     const names = notify.config()?.onQuorumLoss ?? [];
     const others = this.#stalledMs >= askAfterMs && names.length > 0 ? this.#otherServers() : [];

@@ -7,6 +7,7 @@
 import { isExpected } from '../../proto/errors.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
+import { RunningClock } from '../../proto/running-time.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
 import type { TargetResult, TargetStatus } from '../../proto/schema/rpc/fleet.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
@@ -38,8 +39,8 @@ export class TargetMonitor {
   readonly #reports = new Reports();
   readonly #statuses: TargetStatuses;
   readonly #changes: Notifier;
-  /** Time that this server has run as the leader. A pause of its process does not count, because agents cannot report then. */
-  #nowMs = 0;
+  /** Measures all waits for agents. A pause of this server does not count, because agents cannot report to it then. */
+  readonly #running: RunningClock;
   /** When each available agent became so. */
   #availableSince = new Map<string, number>();
   /** What the last plan was made from, and when to make the next one without a change. */
@@ -48,6 +49,7 @@ export class TargetMonitor {
 
   constructor(leader: Leader, signal: AbortSignal) {
     this.#leader = leader;
+    this.#running = new RunningClock(leader.clock, 2 * roundMs);
     this.#statuses = new TargetStatuses(leader, this.#reports);
     this.#changes = new Notifier(leader.clock);
     void this.#run(signal);
@@ -91,20 +93,17 @@ export class TargetMonitor {
 
   async #run(signal: AbortSignal): Promise<void> {
     const { clock, state } = this.#leader;
-    let lastMs = clock.nowMs();
     while (!signal.aborted) {
-      const passedMs = Math.min(clock.nowMs() - lastMs, 2 * roundMs);
-      lastMs = clock.nowMs();
-      this.#nowMs += passedMs;
+      const startMs = clock.nowMs();
       this.#hasNews = false;
       const { agentTargets, catalog, fleet } = state();
-      this.#reports.count(passedMs, agentTargets, (node) => catalog.node(node) !== undefined);
+      this.#reports.count(this.#running.lapMs(), agentTargets, (node) => catalog.node(node) !== undefined);
       try {
         if (fleet.targets.size + fleet.cron_jobs.size > 0) await this.#round(signal);
       } catch (error) {
         if (!isExpected(error)) throw error;
       }
-      const restMs = Math.min(roundMs, Math.max(gatherMs, 3 * (clock.nowMs() - lastMs)));
+      const restMs = Math.min(roundMs, Math.max(gatherMs, 3 * (clock.nowMs() - startMs)));
       await sleep(clock, restMs, signal);
       if (!this.#hasNews) await this.#changes.wait(roundMs - restMs, signal);
     }
@@ -116,7 +115,7 @@ export class TargetMonitor {
     const updates: TargetUpdate[] = [];
     const { fleet } = state();
     const rows = [...fleet.targets.values(), ...fleet.cron_jobs.values()];
-    await runSliced(clock, this.#statuses.compare(rows, this.#nowMs, updates));
+    await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
       await propose({ kind: 'targets.status', v: 1, updates: updates.slice(at, at + updatesMax) });
     }
@@ -128,7 +127,7 @@ export class TargetMonitor {
     // The index of a row rises with its metadata and settings.
     const agents = available.map(({ row, isSettled }) => `${row.name} ${row.modifyIndex} ${isSettled}`);
     const inputs = `${state().fleetRevision} ${this.#reports.refusalChanges} ${agents}`;
-    if (inputs === this.#planned.inputs && this.#nowMs < this.#planned.againMs) return;
+    if (inputs === this.#planned.inputs && this.#running.nowMs() < this.#planned.againMs) return;
     this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
     const assignments = await runSliced(clock, this.#assignments());
     const moves = await runSliced(clock, planMoves(assignments, available));
@@ -138,13 +137,13 @@ export class TargetMonitor {
       const starting = some.flatMap(([, nodes]) => nodes).filter((node) => !state().agentTargets.has(node));
       for (const [name, nodes] of some) {
         const count = Math.min(state().targetAgents.get(name)?.length ?? 0, wanted.get(name)!);
-        if (nodes.length < count) this.#statuses.noteLoss(name, this.#nowMs);
+        if (nodes.length < count) this.#statuses.noteLoss(name, this.#running.nowMs());
       }
       await propose({ kind: 'targets.assign', v: 1, moves: some });
       for (const node of starting) this.#reports.assigned(node);
     }
     const isDone = moves.length === 0 && assignments.every(({ mayMove }) => mayMove);
-    this.#planned = { inputs, againMs: isDone ? Number.POSITIVE_INFINITY : this.#nowMs + replanMs };
+    this.#planned = { inputs, againMs: isDone ? Number.POSITIVE_INFINITY : this.#running.nowMs() + replanMs };
   }
 
   #availableAgents(): AvailableAgent[] {
@@ -152,10 +151,11 @@ export class TargetMonitor {
       ({ name, state }) => state === 'alive' && !this.#reports.isSilent(name),
     );
     const before = this.#availableSince;
-    this.#availableSince = new Map(rows.map(({ name }) => [name, before.get(name) ?? this.#nowMs]));
+    const nowMs = this.#running.nowMs();
+    this.#availableSince = new Map(rows.map(({ name }) => [name, before.get(name) ?? nowMs]));
     return rows.map((row) => ({
       row,
-      isSettled: this.#nowMs - this.#availableSince.get(row.name)! >= settleMs,
+      isSettled: nowMs - this.#availableSince.get(row.name)! >= settleMs,
     }));
   }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { afterRunning } from '../../proto/running-time.ts';
+import { afterRunning, RunningClock } from '../../proto/running-time.ts';
 import { VirtualClock } from '../sim/machine/clock.ts';
 import { VirtualProcess } from '../sim/machine/process.ts';
 
@@ -48,4 +48,17 @@ test('data that arrived during a pause is read before the timeout', async () => 
   await arrived;
   await world.settleFor(10_000);
   expect(seen).toEqual([]);
+});
+
+test('a running clock follows the monotonic clock, and counts only its limit of a pause', async () => {
+  const world = new VirtualClock();
+  const running = new RunningClock(world, 1_000);
+  await world.settleFor(900);
+  expect(running.nowMs()).toBe(900);
+  await world.settleFor(900);
+  expect(running.lapMs()).toBe(1_800);
+  await world.settleFor(3_600_000);
+  expect(running.nowMs()).toBe(2_800);
+  expect(running.lapMs()).toBe(1_000);
+  expect(running.lapMs()).toBe(0);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
-import { every, onAbort, retryUntilDone, startTask } from '../../proto/tasks.ts';
+import { Backoff, every, onAbort, retryUntilDone, startTask } from '../../proto/tasks.ts';
 import { VirtualClock } from '../sim/machine/clock.ts';
 
 const never = new AbortController().signal;
@@ -45,4 +45,20 @@ test('the clean-up also runs for a signal that has already aborted', () => {
   let calls = 0;
   onAbort(AbortSignal.abort(), () => calls++);
   expect(calls).toBe(1);
+});
+
+test('the waits of a backoff double up to the limit, and begin again after a reset', () => {
+  const backoff = new Backoff({ firstMs: 250, maxMs: 1_000 });
+  expect([1, 2, 3, 4].map(() => backoff.nextMs())).toEqual([250, 500, 1_000, 1_000]);
+  expect(backoff.nextMs(3_000)).toBe(3_000);
+  expect(backoff.failures).toBe(5);
+  backoff.reset();
+  expect(backoff.nextMs()).toBe(250);
+  expect(backoff.waitMs(5_000)).toBe(1_000);
+});
+
+test('a random backoff shortens a wait by up to half, also at the limit', () => {
+  const units = [0, 0.5, 0];
+  const backoff = new Backoff({ firstMs: 400, maxMs: 1_000, random: { unit: () => units.shift()! } });
+  expect([1, 2, 3].map(() => backoff.nextMs())).toEqual([200, 600, 500]);
 });

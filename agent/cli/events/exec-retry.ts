@@ -1,7 +1,9 @@
 /** Runs the command of `--exec` for one event after the other. Retries each event until the command succeeds. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
+import { Backoff } from '../../../proto/tasks.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type ExecResult, runEventCommand } from './exec-hook.ts';
 
@@ -42,7 +44,8 @@ export class EventCommand {
     const name =
       'Offset' in event ? `event ${event.Offset}` : `${event.Kind} of ${stripControlChars(event.Node)}`;
     let failures = 0;
-    for (let waitMs = retryMs; !signal.aborted; waitMs = Math.min(retryMsMax, 2 * waitMs)) {
+    const backoff = new Backoff({ firstMs: retryMs, maxMs: retryMsMax });
+    while (!signal.aborted) {
       const result = await runEventCommand(command, event, timeoutMs);
       if (result.kind === 'ok') return true;
       if (result.kind === 'failed') failures += 1;
@@ -51,6 +54,7 @@ export class EventCommand {
         await this.#io.printError(`rollcall: error: skipped ${name}: ${problemOf(result, failures)}\n`);
         return true;
       }
+      const waitMs = backoff.nextMs();
       const next = signal.aborted ? 'stopped' : `retrying in ${waitMs / 1000} s, later events wait`;
       await this.#io.printError(`rollcall: warning: ${name}: ${problemOf(result, failures)}; ${next}\n`);
       await sleep(waitMs, undefined, { signal }).catch(() => {});
