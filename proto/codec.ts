@@ -63,6 +63,7 @@ function withDoubledMarks(value: unknown): unknown {
   }
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
   if (Array.isArray(value)) return value.map(withDoubledMarks);
+  if (value instanceof Map) return new Map([...value].map(withDoubledMarks) as Array<[unknown, unknown]>);
   return Object.fromEntries(Object.entries(value).map((entry) => entry.map(withDoubledMarks)));
 }
 

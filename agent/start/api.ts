@@ -135,9 +135,9 @@ async function startHttpServers(
       });
       running.onStop(() => http.stop());
       if (!how.statusPage) apiPorts.add(http.address.port);
-      logger.info(
-        `${how.readOnly ? 'read-only web page' : 'web page'}: ${pageUrl(config, http.address, how)}`,
-      );
+      const url = pageUrl(config, http.address, how);
+      if (how.statusPage) logger.info(`status page: ${new URL('/', url)}`);
+      else logger.info(`${how.readOnly ? 'read-only web page' : 'web page'}: ${url}`);
     }
   };
   const https = { certificates: host.httpsCertificates, verifyIncoming: httpsVerifyIncoming };

@@ -52,13 +52,16 @@ export function recordsIn(number: number, bytes: Uint8Array, level: number): Sta
 /** The schemas of rows ignore unknown keys, and those must not be too deep to compare or to encode. */
 const recordDepthMax = 32;
 
+/** The event log stores offsets in 48 bits, and the cluster must have room to go on counting from a restored offset or time. */
+const counter = count.max(2 ** 47);
+
 const head = z.object({
   format: count,
   index: count,
   term: count,
   level: count,
-  clusterMs: count,
-  events: z.object({ logId: z.string(), first: count, last: count, wallMs: z.number() }),
+  clusterMs: counter,
+  events: z.object({ logId: z.string(), first: counter, last: counter, wallMs: z.number() }),
 });
 
 function headProblem(row: unknown, clusterLevel: number): string | null {

@@ -124,3 +124,8 @@ test.each([0, 13, 58, 59, 61, 62, 63, 300, 70_000])(
     }
   },
 );
+
+test('a map keeps its entries when a value has a byte order mark', () => {
+  const payload = Buffer.from('\ufefftext');
+  expect(decode(encode(new Map([['p', payload]])))).toEqual({ p: payload });
+});

@@ -4,17 +4,21 @@ import { fleetKinds } from '../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import { putNode } from './commands.ts';
-import { type FleetRow, type FleetState, setAgents, setCronRun } from './state.ts';
+import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } from './state.ts';
 
 /** The catalog is restored before. */
 export function restoreFleet(change: Change<FleetState>, saved: CoreState & FleetState): void {
   const { state, catalog, index } = change;
   const [jobsBefore, runsBefore] = [state.fleet.cron_jobs, new Map(state.cronRuns)];
-  // An agent of this cluster may have the name of a saved target.
-  const hasNode = ({ kind, name }: FleetRow) =>
-    kind === 'fleet_checks' || catalog.node(name)?.appliedAs === kind;
+  // An agent of this cluster may have the name of a saved target. In a snapshot that was edited, a definition may lack its rows.
+  const canRestore = ({ kind, name }: FleetRow) =>
+    kind === 'fleet_checks' ||
+    (catalog.node(name)?.appliedAs === kind &&
+      saved.catalog.node(name) !== undefined &&
+      (kind === 'targets' ||
+        (saved.cronRuns.has(name) && saved.catalog.check(name, cronCheckId) !== undefined)));
   for (const kind of fleetKinds) {
-    const rows = [...saved.fleet[kind].values()].filter(hasNode);
+    const rows = [...saved.fleet[kind].values()].filter(canRestore);
     state.fleet[kind] = new Map(rows.map((row) => [row.name, { ...row, revision: index }]));
     if (rows.length > 0 || state.fleetRevision > 0) state.fleetRevision = index;
     for (const { name } of kind === 'fleet_checks' ? [] : rows) {

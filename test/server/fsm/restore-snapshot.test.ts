@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Change } from '../../../server/fsm/change.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
-import { restoreSnapshot } from '../../../server/fsm/restore-snapshot.ts';
+import { recordsIn, restoreSnapshot } from '../../../server/fsm/restore-snapshot.ts';
 import { encodeState, StateBuilder, viewState } from '../../../server/fsm/snapshot.ts';
 import type { State } from '../../../server/fsm/state.ts';
 import { checkOf, FsmHarness, membershipOf, put, turned } from '../fsm-harness.ts';
@@ -139,4 +139,21 @@ test('a restore does not change which nodes are servers', () => {
   expect([...servers.keys()]).toEqual(['id-s1']);
   expect(catalog.nodesWithService('consul')).toEqual(['s1']);
   expect(catalog.names()).toEqual(['s1', 's9']);
+});
+
+test('a snapshot with an offset that the event log cannot store is refused', () => {
+  const state = copyOf(new FsmHarness());
+  state.events.last = 2 ** 48;
+  const [piece] = encodeState(viewState(state));
+  expect(() => recordsIn(1, piece!, 1)).toThrow(/piece 1 of the snapshot cannot be restored: .*Too big/);
+});
+
+test('a cron job whose check is missing in the snapshot is not restored', () => {
+  const harness = new FsmHarness();
+  harness.commit(external('backup'));
+  const taken = copyOf(harness);
+  taken.catalog.putNode({ ...taken.catalog.node('backup')!, appliedAs: 'cron_jobs' });
+  taken.fleet.cron_jobs.set('backup', { kind: 'cron_jobs', name: 'backup', source: '{}', revision: 1 });
+  replace(harness, taken);
+  expect([harness.fsm.state.fleet.cron_jobs.size, harness.fsm.state.cronRuns.size]).toEqual([0, 0]);
 });
