@@ -521,7 +521,7 @@ export class Server {
       await transferLeadership(raftNode, this.#ports.clock);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      this.#ports.logger.info(`leadership was not transferred: ${messageOf(error)}`);
+      this.#ports.logger.info(`cannot hand the leadership over to another server: ${messageOf(error)}`);
     }
   }
 
@@ -545,7 +545,9 @@ export class Server {
       stack: cause instanceof Error ? cause.stack : messageOf(cause),
     });
     await Promise.all([
-      noted.catch((error: unknown) => logger.error(`cannot note the failed entry: ${messageOf(error)}`)),
+      noted.catch((error: unknown) =>
+        logger.error(`cannot save which Raft log entry this server failed to apply: ${messageOf(error)}`),
+      ),
       this.#monitor?.alarm.reportFailedEntry(`${failure.message}. ${advice}`),
     ]);
   }

@@ -209,7 +209,7 @@ function handleSignals(
 ): () => void {
   return signals.handle({
     onStop(signal) {
-      logger.info(`${signal}: leaving`);
+      logger.info(`received ${signal}: the agent is stopping`);
       end();
     },
     onReload() {

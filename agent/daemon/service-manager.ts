@@ -33,7 +33,7 @@ export function serviceManager(logger: Logger, env: Environment = process.env): 
     last = last
       .then(() => run(message, { ...env, NOTIFY_SOCKET: socket }))
       .catch((error: Error) => {
-        logger.warn(`systemd was not told ${message.join(' ')}: ${error.message.trim()}`);
+        logger.warn(`cannot send ${message.join(' ')} to systemd: ${error.message.trim()}`);
       });
   };
   const timeoutMs =

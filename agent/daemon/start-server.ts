@@ -148,7 +148,9 @@ export async function startServer(
       server.onCluster(({ events }) => {
         events
           .verify()
-          .catch((error: unknown) => logger.warn(`the event log was not verified: ${messageOf(error)}`));
+          .catch((error: unknown) =>
+            logger.warn(`cannot check the event log for corruption: ${messageOf(error)}`),
+          );
       });
       // The agent continues to start meanwhile, since gossip may have to find the other servers first.
       const waiting = new Promise<'waiting'>((resolve) => {

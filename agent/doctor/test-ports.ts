@@ -18,7 +18,11 @@ export async function testPorts(
   { gossipLabel, bind }: Pick<AgentConfig, 'gossipLabel' | 'bind'>,
   keys: readonly Uint8Array[],
 ): Promise<OpenPorts> {
-  if (runningTests >= testsMax) throw new ExpectedError('BUSY', 'too many hosts are being tested');
+  if (runningTests >= testsMax)
+    throw new ExpectedError(
+      'BUSY',
+      'this server is already testing the ports of too many hosts: try again later',
+    );
   runningTests += 1;
   try {
     const options = { keys, label: labelOf(gossipLabel), localHost: bind.host, name };

@@ -155,7 +155,7 @@ function explainRefusal(
       return lockout('unavailable', message, 'Start a majority of the servers.');
     }
     default:
-      throw new ExpectedError('PROTOCOL', 'it runs another version of rollcall');
+      throw new ExpectedError('PROTOCOL', 'the server runs another version of rollcall');
   }
 }
 

@@ -109,7 +109,8 @@ export class Gossip {
       onDone(localNode.isStopping ? 'left' : 'answered');
       return;
     }
-    if (directPings.isFull) throw new ExpectedError('BUSY', 'too many pings are open');
+    if (directPings.isFull)
+      throw new ExpectedError('BUSY', 'too many gossip pings are waiting for an answer');
     directPings.ping(name, to, (result) => {
       if (result === 'answered') this.#reconnect(name, to);
       onDone(result);

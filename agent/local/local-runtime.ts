@@ -139,7 +139,7 @@ export class LocalRuntime {
     journal.onFault = onFault;
     if (journal.damage !== null) {
       logger.error(
-        `the journal was corrupt, and changes that the servers do not have are lost: ${journal.damage.reason}`,
+        `the journal was corrupt, so changes of services and checks that this agent had not yet sent to the servers are lost: ${journal.damage.reason}`,
       );
     }
     const registrations = new Registrations(store.value<ApiRegistrations>('registrations'));
@@ -165,7 +165,7 @@ export class LocalRuntime {
     this.#refused.write([...(this.#refused.read() ?? []), ...added].slice(-refusedRecordsMax));
     const where = 'see local/refused-records.state.json in data_dir';
     this.#logger.error(
-      `the servers refused ${refused.length} journal record(s): ${refused[0]?.reason}; ${where}`,
+      `the servers refused ${refused.length} change(s) of services or checks of this agent: ${refused[0]?.reason}; ${where}`,
     );
     this.services.agentChecks.report(
       'data',

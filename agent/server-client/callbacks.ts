@@ -68,7 +68,8 @@ export function makeAgentRpcHandlers(
 
 function checkRequest(node: string, wanted: string, peer: RpcPeer): void {
   if (peer.kind !== 'server') throw new ExpectedError('BAD_REQUEST', 'only a server may call this method');
-  if (wanted !== node) throw new ExpectedError('NOT_FOUND', `this is ${node}, not ${wanted}`);
+  if (wanted !== node)
+    throw new ExpectedError('NOT_FOUND', `the request for node ${wanted} reached the agent of ${node}`);
 }
 
 async function runKeyOperation(

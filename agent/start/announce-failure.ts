@@ -21,7 +21,9 @@ export async function announceFailure(
   const sent = new AbortController();
   gossip
     .setTags({ ...gossip.self().tags, rc_exit: text.slice(0, read) })
-    .catch((error: unknown) => logger.warn(`the reason of the exit was not announced: ${messageOf(error)}`))
+    .catch((error: unknown) =>
+      logger.warn(`cannot tell the cluster why this agent is exiting: ${messageOf(error)}`),
+    )
     .finally(() => sent.abort());
   await sleep(host.clock, broadcastMsMax, sent.signal);
 }

@@ -201,7 +201,7 @@ export class AntiEntropy {
     }
     if (revision < before) {
       logger.warn(
-        `the servers have journal records up to ${revision} and had acknowledged ${before}: sending all services and checks`,
+        `the servers have lost changes of this agent (they confirmed change ${before} earlier, but now have only ${revision}): sending all services and checks again`,
       );
       return this.#closeGap(before);
     }
@@ -319,5 +319,8 @@ export class AntiEntropy {
 }
 
 function notAccepted(revision: number): ExpectedError {
-  return new ExpectedError('OUTCOME_UNKNOWN', `the servers did not accept journal records after ${revision}`);
+  return new ExpectedError(
+    'OUTCOME_UNKNOWN',
+    `the servers did not accept the changes of this agent after change ${revision}`,
+  );
 }

@@ -56,7 +56,10 @@ export function parseJoinToken(given: string): JoinToken {
   const data = bytes.subarray(0, -checksumBytes);
   const serversAt = fingerprintBytes + secretBytes;
   if (data.length <= serversAt || !checksumOf(role, data).equals(bytes.subarray(-checksumBytes))) {
-    throw new ExpectedError('BAD_REQUEST', 'the join token is cut off or was changed: copy all of it again');
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      'the join token is incomplete or was changed: copy all of it again',
+    );
   }
   return {
     role: role as Role,

@@ -46,7 +46,7 @@ export class TimeSlices {
     this.#totalMs += this.#sliceMs;
     this.#sliceMs = 0;
     if (this.#totalMs > this.#totalMsMax) {
-      const text = `this took more than ${this.#totalMsMax / 1000} s of computing: ask for less at a time`;
+      const text = `the query used more than ${this.#totalMsMax / 1000} s of CPU time: use a simpler filter or ask for fewer results`;
       throw new ExpectedError('BAD_REQUEST', text);
     }
     lastTurn = lastTurn.then(() => new Promise((resolve) => setImmediate(resolve)));

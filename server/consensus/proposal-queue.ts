@@ -104,6 +104,10 @@ export class ProposalQueue {
 }
 
 function refusalOf(reason: string, leader: ServerId | null): ExpectedError {
-  if (reason === 'full') return new ExpectedError('BUSY', 'the servers do not keep up with the writes');
+  if (reason === 'full')
+    return new ExpectedError(
+      'BUSY',
+      'writes arrive faster than the servers can commit them: try again later',
+    );
   return new ExpectedError('NOT_LEADER', undefined, { data: { leader } });
 }

@@ -14,7 +14,7 @@ import { subjectOf } from '../fsm/problems/subject.ts';
 import type { State } from '../fsm/state.ts';
 import { recordsOf } from '../fsm/tables/notify.ts';
 import { type Now, never } from './now.ts';
-import { beforeParentMs, notifiedCause, progressOf, readyMsOf } from './reconcile/due.ts';
+import { beforeParentMs, notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
 import { Pass } from './reconcile/pass.ts';
 import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
@@ -109,7 +109,7 @@ function withheldOf(
     };
   pass.progress.set(problem.id, progressOf(pass, problem)!);
   const texts = delayed.map(({ receiver }) => {
-    const leftMs = readyMsOf(pass, problem, receiver, problem.severity) - pass.now.clusterMs;
+    const leftMs = readyClusterMsOf(pass, problem, receiver, problem.severity) - pass.now.clusterMs;
     if (leftMs === never) return `${receiver} if it fails again`;
     return leftMs > 0
       ? `${receiver} in ${durationText(leftMs)}`
@@ -172,7 +172,7 @@ export function knownSubject(
     const names = catalog.checksOf(node).map((row) => `${node}/${row.id}`);
     throw new ExpectedError(
       'BAD_REQUEST',
-      `${node} has no agent and fails only by its checks: name ${joinNames(names)}`,
+      `${node} has no agent, so only its checks can fail. Ask about one of them: ${joinNames(names)}`,
     );
   }
   const absent = absentNodes.get(node);

@@ -96,7 +96,11 @@ export class NotifyTask {
       });
     } catch (error) {
       const stack = error instanceof Error ? error.stack : undefined;
-      if (!isExpected(error)) logger.error(`notifications have stopped: ${messageOf(error)}`, { stack });
+      if (!isExpected(error))
+        logger.error(
+          `notifications have stopped and will restart in ${restartMs / 1000} s: ${messageOf(error)}`,
+          { stack },
+        );
       clock.after(restartMs, () => {
         // Null when this server is no longer the leader.
         if (this.#run === run) this.#begin();

@@ -140,6 +140,6 @@ export function* selectedRows<Query, Rows>(
   }
   throw new ExpectedError(
     'BAD_REQUEST',
-    `this took more than ${selectMsMax / 1000} s of computing: ask for less at a time`,
+    `the query used more than ${selectMsMax / 1000} s of CPU time: use a simpler filter or ask for fewer results`,
   );
 }

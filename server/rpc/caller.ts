@@ -70,7 +70,10 @@ export function requireNode(context: MethodContext, caller: Caller, { node, node
 export function requireOwnNode(context: MethodContext, caller: Caller, node: NamedNode): void {
   requireNode(context, caller, node);
   if (caller.kind === 'server' || (caller.kind !== 'unknown' && node.nodeId === caller.nodeId)) return;
-  throw new ExpectedError('PERMISSION_DENIED', 'Permission denied: an agent can only write its own node id');
+  throw new ExpectedError(
+    'PERMISSION_DENIED',
+    'Permission denied: an agent can only make changes for the node with its own node id',
+  );
 }
 
 /** As `requireNode`. False also if this server does not know the token. */

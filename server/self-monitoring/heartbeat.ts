@@ -22,10 +22,10 @@ export async function sendHeartbeats(
     if (!(await hasQuorum(leader))) return;
     try {
       await notify.ping(url);
-      if (hasFailed) logger.info('the heartbeat is received again');
+      if (hasFailed) logger.info('the heartbeat URL accepts requests again');
       hasFailed = false;
     } catch (error) {
-      if (!hasFailed) logger.warn(`the heartbeat was not received: ${messageOf(error)}`);
+      if (!hasFailed) logger.warn(`the request to the heartbeat URL failed: ${messageOf(error)}`);
       hasFailed = true;
     }
   };

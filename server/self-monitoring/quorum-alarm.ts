@@ -138,7 +138,10 @@ export class QuorumAlarm {
     const names = notify.config()?.onQuorumLoss.filter((name) => !notified.includes(name)) ?? [];
     const sent = names.map(async (name) => {
       const failure = await this.#attempt(name, 'quorum_lost', `/entry-${index}`).catch(messageOf);
-      if (failure !== null) return logger.warn(`${name} was not notified of the failed entry: ${failure}`);
+      if (failure !== null)
+        return logger.warn(
+          `cannot notify receiver ${name} that this server cannot apply a Raft log entry: ${failure}`,
+        );
       this.#notified.add(name);
       await this.#saved.add({ incident, receiver: name });
       await skipped.noteNotified(name).catch(() => {});
@@ -275,7 +278,9 @@ export class QuorumAlarm {
     this.#sending.add(name);
     const failure = await this.#attempt(name, kind).catch(messageOf);
     if (failure !== null) {
-      logger.warn(`${name} was not notified of the quorum: ${failure}`);
+      logger.warn(
+        `cannot notify receiver ${name} that the quorum is ${kind === 'quorum_lost' ? 'lost' : 'back'}: ${failure}`,
+      );
       await sleep(clock, retryMs, this.#stopped.signal);
     }
     this.#sending.delete(name);

@@ -106,7 +106,15 @@ function findCheck(loaded: LoadResult, id: string): CheckDefinition {
 
 /** Alias and clock checks need a running agent. */
 const withoutAgent = {
-  aliases: { checksOf: () => Promise.reject(new ExpectedError('NO_SERVERS', '`check test` has no agent')) },
+  aliases: {
+    checksOf: () =>
+      Promise.reject(
+        new ExpectedError(
+          'NO_SERVERS',
+          'an alias check needs a running agent, so `rollcall check test` cannot run it',
+        ),
+      ),
+  },
   leaderClock: { offsetMs: async () => null },
 };
 

@@ -28,9 +28,10 @@ async function acknowledge(
 ): Promise<ApiResponse<Acknowledgement>> {
   const { incident, node, check, by } = await parseBody(request, (await schemas()).incidentAck);
   if ((incident === '') === (node === '')) {
-    throw new ExpectedError('BAD_REQUEST', 'Name either an Incident or a Node');
+    throw new ExpectedError('BAD_REQUEST', 'Specify either an Incident or a Node');
   }
-  if (by === '') throw new ExpectedError('BAD_REQUEST', 'Missing By: who takes care of it?');
+  if (by === '')
+    throw new ExpectedError('BAD_REQUEST', 'Missing By: the name of the person who acknowledges the problem');
   await rpc.call('notify.acknowledge', { incident, node, check, by, signature: null });
   return json({ Incident: incident, Node: node, Check: check, By: by });
 }

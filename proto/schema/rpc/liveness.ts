@@ -71,7 +71,7 @@ export const livenessRpc = {
   'node.testPorts': call(z.object({ node: name, target: portTarget })).returns<OpenPorts>(),
   /** Resolves when the leader has the observations, and has written the past absences that the event log lacked. */
   'liveness.observe': call(z.object({ observations: z.array(observation).max(100) })).returns<Nothing>(),
-  /** The leader asks a server what it knows about a node. Rejects with BUSY while too many pings are open. */
+  /** The leader asks a server what it knows about a node. Rejects with BUSY while too many gossip pings are waiting for an answer. */
   'liveness.probe': call(
     z.object({
       node: name,

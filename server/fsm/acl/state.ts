@@ -27,7 +27,7 @@ export interface AclState {
   /** The number of tokens from logins: of all, and by the hash of the JWT. */
   readonly logins: { all: number; readonly byJwt: Map<string, number> };
   /** When a login has last deleted the expired tokens, in whole seconds of the cluster's time. */
-  cleanedSecond: number;
+  cleanedClusterSecond: number;
   /** Index of the last bootstrap; 0: none, so the next one is allowed. */
   bootstrapIndex: number;
   /** Index of the last change of any row, at least 1. */
@@ -77,7 +77,7 @@ export function emptyAclState(): AclState {
     authMethods: new Map(),
     bindingRules: new Map(),
     logins: { all: 0, byJwt: new Map() },
-    cleanedSecond: 0,
+    cleanedClusterSecond: 0,
     bootstrapIndex: 0,
     index: 1,
   };

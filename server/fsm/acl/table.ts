@@ -40,13 +40,13 @@ export const aclTable = defineTable({
   empty: () => ({ acl: emptyAclState() }),
   records: {
     acl: {
-      schema: z.object({ bootstrapIndex: count, index: count, cleanedSecond: count.optional() }),
-      save: ({ acl: { bootstrapIndex, index, cleanedSecond } }) =>
-        index === 1 ? [] : [{ bootstrapIndex, index, cleanedSecond }],
+      schema: z.object({ bootstrapIndex: count, index: count, cleanedClusterSecond: count.optional() }),
+      save: ({ acl: { bootstrapIndex, index, cleanedClusterSecond } }) =>
+        index === 1 ? [] : [{ bootstrapIndex, index, cleanedClusterSecond }],
       load({ acl }, row) {
         acl.bootstrapIndex = row.bootstrapIndex;
         acl.index = row.index;
-        acl.cleanedSecond = row.cleanedSecond ?? 0;
+        acl.cleanedClusterSecond = row.cleanedClusterSecond ?? 0;
       },
     },
     aclPolicy: {
@@ -199,8 +199,8 @@ function applyLogin(change: AclChange, { token, authMethod, methodIndex, jwtHash
   }
   // That reads all tokens. For each of many logins at once, it would delay Raft.
   const second = Math.floor(change.state.clusterMs / 1_000);
-  if (second !== acl.cleanedSecond) deleteExpiredTokens(change, null);
-  acl.cleanedSecond = second;
+  if (second !== acl.cleanedClusterSecond) deleteExpiredTokens(change, null);
+  acl.cleanedClusterSecond = second;
   if ((acl.logins.byJwt.get(jwtHash) ?? 0) >= tokensPerJwtMax) {
     return reject('BUSY', `too many tokens for this JWT (limit ${tokensPerJwtMax}): log out first`);
   }

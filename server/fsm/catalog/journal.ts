@@ -61,7 +61,10 @@ export function applyJournal(
       Node: row.name,
       Cause: 'limit',
       Life: lifeOf(change, row.name),
-      Evidence: { Count: rows.refused, Since: new Date(observedMsOf(change, firstRefused)).toISOString() },
+      Evidence: {
+        Count: rows.refused,
+        Since: new Date(observedWallMsOf(change, firstRefused)).toISOString(),
+      },
     });
     warnOfSize(change, row.name, body.limit);
   }
@@ -83,7 +86,7 @@ function availabilityRecorder(change: RecordChange, node: string): (record: Jour
   const checks = new Set<string>();
   let firstMs: number | null = null;
   return (record) => {
-    const observedWallMs = observedMsOf(change, record);
+    const observedWallMs = observedWallMsOf(change, record);
     const isRepeated = record.kind === 'check.status' && checks.has(record.check);
     if (firstMs !== null && (isRepeated || observedWallMs - firstMs > togetherMs)) {
       recordNode(change, node, firstMs);
@@ -116,7 +119,7 @@ const clockToleranceMs = 1_000;
  * Otherwise it is the leader's time minus the age of the record, so that a wrong clock cannot date events into the future or
  * the past.
  */
-function observedMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: JournalRecord): number {
+function observedWallMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: JournalRecord): number {
   const byLeaderWallMs = Math.max(0, wallMs - (ageMs ?? Math.max(0, wallMs - observedAtWallMs)));
   return Math.abs(observedAtWallMs - byLeaderWallMs) <= clockToleranceMs
     ? Math.min(observedAtWallMs, wallMs)
@@ -130,7 +133,7 @@ function applyRecord(
   rows: LimitedRows,
 ): void {
   const { revision } = record;
-  const observedWallMs = observedMsOf(change, record);
+  const observedWallMs = observedWallMsOf(change, record);
   const marks = { Revision: revision, ObservedAt: new Date(observedWallMs).toISOString() };
   const byAgent: EventMeta = { Cause: 'check', ...marks };
   const observedClusterMs = change.state.clusterMs - (change.wallMs - observedWallMs);

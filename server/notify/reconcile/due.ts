@@ -120,7 +120,7 @@ function dueOf(pass: Pass, problem: Problem, receiver: string, known: Membership
     if (!isCurrent && !isWaiting && !isMissed) continue;
     if (knows(pass, problem, severity, known))
       return { receiver, severity, severityOffset, atClusterMs: same?.atClusterMs ?? -1, isNotified: true };
-    const readyClusterMs = readyMsOf(pass, problem, receiver, severity);
+    const readyClusterMs = readyClusterMsOf(pass, problem, receiver, severity);
     if (readyClusterMs === never || (!isCurrent && readyClusterMs > clusterMs)) continue;
     const atClusterMs =
       isWaiting && readyClusterMs <= clusterMs ? same.atClusterMs : Math.max(readyClusterMs, clusterMs);
@@ -147,7 +147,7 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: Membersh
 }
 
 /** Cluster time from which the receiver should know the problem with this severity; `never` if waiting is not enough. */
-export function readyMsOf(pass: Pass, problem: Problem, receiver: string, severity: Severity): number {
+export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string, severity: Severity): number {
   const recipient = pass.recipient(problem, receiver, severity);
   const progress = pass.progress.get(problem.id);
   if (recipient === undefined || progress?.suppressedBy !== null) return never;

@@ -25,7 +25,11 @@ export const silenceMethods = defineMethods(silenceRpc, {
       if (cron?.ok === false) throw new ExpectedError('BAD_REQUEST', `Invalid Cron: ${cron.message}`);
       await raftNode.propose({ kind: 'silence.put', v: 1, silence });
       const stored = fsm.state.silences.get(silence.id);
-      if (stored === undefined) throw new ExpectedError('NOT_FOUND', 'the silence was removed at once');
+      if (stored === undefined)
+        throw new ExpectedError(
+          'NOT_FOUND',
+          'the silence was created, but another request has already removed it',
+        );
       const affected = await countAffected(fsm.state, stored.match, clock);
       return { silence: statusOf(stored, clock.wallMs()), ...affected };
     },

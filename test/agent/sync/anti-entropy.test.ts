@@ -311,7 +311,7 @@ test('a catalog that lost acknowledged records is corrected before new records a
   harness.append(2);
   await harness.clock.settleFor(0);
   expect(harness.lines).toContainEqual(
-    expect.stringContaining('the servers have journal records up to 4 and had acknowledged 10'),
+    expect.stringContaining('they confirmed change 10 earlier, but now have only 4'),
   );
   expect(harness.delivered.slice(-2)).toEqual([11, 12]);
   expect(harness.records).toEqual([]);
@@ -342,7 +342,9 @@ test('requests become less frequent when the servers do not apply them', async (
   harness.append();
   await harness.clock.settleFor(60_000);
   expect(harness.batches.length).toBeLessThan(15);
-  expect(harness.sync.status().lastFailure).toContain('did not accept journal records after 1');
+  expect(harness.sync.status().lastFailure).toContain(
+    'did not accept the changes of this agent after change 1',
+  );
 });
 
 test('nothing is sent after `stop`', async () => {

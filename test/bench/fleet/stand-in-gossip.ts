@@ -88,7 +88,8 @@ export class StandInGossip {
   }
 
   async #ping(name: string): Promise<PingResult> {
-    if (this.#openPings >= openMax) throw new ExpectedError('BUSY', 'too many pings are open');
+    if (this.#openPings >= openMax)
+      throw new ExpectedError('BUSY', 'too many gossip pings are waiting for an answer');
     const result = this.pingResults.get(name) ?? 'answered';
     this.#openPings += 1;
     await pause(pingMs[result]);

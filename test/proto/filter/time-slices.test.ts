@@ -35,5 +35,5 @@ test('a computation that takes too long in total is refused', () => {
     return slices.next();
   };
   expect(round()).toBeInstanceOf(Promise);
-  expect(round).toThrow('more than 0.02 s of computing');
+  expect(round).toThrow('more than 0.02 s of CPU time');
 });

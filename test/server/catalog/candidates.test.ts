@@ -306,5 +306,5 @@ test('a selection pauses between slow rows, and ends when it has used too much C
     [...selectedRows(catalogRead, query, beforeSelection(model, query).rows, { nowMs: () => ++wallMs })]
       .length,
   ).toBeGreaterThanOrEqual(4);
-  expect(() => ask(model, query, fullAccess, () => 2_000 * ++wallMs)).toThrow('more than 10 s of computing');
+  expect(() => ask(model, query, fullAccess, () => 2_000 * ++wallMs)).toThrow('more than 10 s of CPU time');
 });

@@ -257,7 +257,7 @@ test('a token that is cut anywhere, or has another role, is recognized as damage
   const host = newHost();
   const cut = [12, 17, 60, token.length - 8, token.length - 1].map((length) => token.slice(0, length));
   for (const text of [...cut, token.replace('client', 'server')])
-    expect((await host.enroll(text)).text).toContain('cut off or was changed');
+    expect((await host.enroll(text)).text).toContain('incomplete or was changed');
 });
 
 test('a refusal leaves nothing behind', async () => {

@@ -11,7 +11,7 @@ test('a failing check can be acknowledged, by link only with a valid signature',
   expect((await ack(check)).json()).toEqual({ ...check, Incident: '' });
   expect((await ack({ ...check, Check: 'c' })).text).toBe('No check c on web-1');
   expect((await ack({ ...check, By: '' })).text).toMatch(/^Missing By/);
-  expect((await ack({ By: 'ann' })).text).toBe('Name either an Incident or a Node');
+  expect((await ack({ By: 'ann' })).text).toBe('Specify either an Incident or a Node');
 
   const link = '/v1/notify/ack?incident=1a2b3c4d-7&signature=x';
   const page = await harness.request('GET', link);

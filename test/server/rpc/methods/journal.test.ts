@@ -66,5 +66,7 @@ test('a removed row is a difference', async () => {
 
 test('an agent can compare only its own node', async () => {
   const { ask } = await setUp();
-  await expect(ask({ ...identity, nodeId: 'id-other' })).rejects.toThrow('can only write its own node id');
+  await expect(ask({ ...identity, nodeId: 'id-other' })).rejects.toThrow(
+    'can only make changes for the node with its own node id',
+  );
 });
