@@ -1,272 +1,243 @@
 /**
- * Knows what is wrong in each second of a history, and judges the messages by the rules in README.md. It imports nothing of rollcall.
- * Between "may be told" and "must be told" lies what the documents leave open.
+ * Judges the messages that rollcall sent during a history, by the rules in README.md. The model imports nothing of rollcall, so that it
+ * cannot share a bug with it. `truth.ts` works out what is failing in each second; this file compares that with what each receiver was told.
+ *
+ * The documents leave some timing open. So the model distinguishes what a receiver may be told from what it must be told, and accepts
+ * everything in between. Points in time are seconds since the start of the history.
  */
-import type { Check, History, Message, NodeStep, Route, Step } from './history.ts';
-import { subjectOf } from './history.ts';
+import type { Configuration, Message, Route, Step } from './history.ts';
+import { type OwedFailure, ReceiverView } from './receiver-view.ts';
+import { longBreakS, type Subject, shortBreakS, toleranceS } from './subject.ts';
+import { Truth } from './truth.ts';
 
-const never = Number.NEGATIVE_INFINITY;
-const startPeriodS = 60;
-const missingAfterS = 600;
-/** Allowed in addition to the times of a route. */
-const lateS = 15;
-/** A break of up to `shortS` does not end a problem, and one of more than `longS` does. */
-const shortS = 5;
-const longS = 90;
-/** A check that has never passed may keep its start period over a break of this length. */
-const slowRestartS = 300 + lateS;
-const isFlapping = ({ kind }: { kind: string }) => kind === 'flapping';
+/** The `delay` of a route that sets none. Failed nodes are notified without a delay. */
+const defaultDelayS = 3;
+/** After a receiver accepts messages again, rollcall may take this long to retry. */
+const retryS = 60;
+/** After a change, rollcall may take this long to correct its last message. */
+const correctionS = 60 + toleranceS;
+/** The same if rollcall may consider the subject to be flapping, because it then waits until the subject is steady. */
+const flappingCorrectionS = 360;
+/** A subject that has been critical for this long must be reported as failing, and no longer as flapping. */
+const flappingMaxS = 120;
+/** A group may delay a recovery this many times as long as a failure. */
+const groupRecoveryFactor = 5;
 
-/** A node, a check or a whole service. `may` and `must`: nothing keeps it from being notified. */
-function newSubject(key: string, kind: string, node: string, service: string) {
-  const check = { node: 'serfHealth', check: key.split('/')[1] }[kind] ?? '';
-  const reported = { id: '', status: 'gone', sinceS: 0, hasPassed: true, mayFromS: 0, mustFromS: 0 };
-  const planned = { isInMaintenance: false, silencedUntilS: 0, acknowledged: '', acknowledgedS: never };
-  const truth = { severity: '', changedS: 0, failedS: never, healthyS: 0, failingS: 0, removedS: never };
-  const told = { may: false, must: false, views: new Map<string, View>() };
-  return { key, kind, node, service, check, ...told, ...reported, ...planned, ...truth };
-}
-type Subject = ReturnType<typeof newSubject>;
+type Alert = Message['alerts'][number];
 
-/** What one receiver knows of one subject. `open` is by incident. `owedS` is a duration; the other times say when that last applied. */
-function newView() {
-  const open = new Map<string, { severity: string; kind: string }>();
-  const times = { toldS: never, criticalS: never, mayS: never, mustS: never, freeS: 0, owedFromS: 0 };
-  return { open, ...times, owedS: 0, told: 0, groupS: 0, route: null as Route | null };
-}
-type View = ReturnType<typeof newView>;
-
+/** For each second, set `nowS`, then call `apply` for its steps, `tick` once, and `receive` for its messages. */
 export class Model {
   nowS = 0;
-  /** The first of each rule. */
+  /** A description of the first violation of each rule, by the name of the rule. */
   readonly violations = new Map<string, string>();
-  readonly #subjects: Subject[] = [];
-  #configuration: History['configuration'];
-  /** Messages can wait during this time. */
+  readonly #truth = new Truth();
+  /** By subject, then by the address of the receiver. */
+  readonly #views = new Map<Subject, Map<string, ReceiverView>>();
+  #configuration: Configuration;
+  /** The latest period in which messages could not be delivered, because there was no leader or the receivers refused them. */
   #blocked = { fromS: 0, untilS: 0 };
 
-  constructor(configuration: History['configuration']) {
+  constructor(configuration: Configuration) {
     this.#configuration = configuration;
   }
 
   apply(step: Step): void {
-    if ('node' in step) this.#applyToNode(step, this.#subject('node', step.node));
+    if ('node' in step) this.#truth.apply(step, this.nowS);
     else if (step.kind === 'reload') this.#configuration = step.configuration;
-    else if (step.kind === 'silence') {
-      const host = this.#subject('node', step.target);
-      host.silencedUntilS = Math.max(host.silencedUntilS, this.nowS + step.forS);
-    } else {
-      const { fromS, untilS } = this.#blocked;
-      const endS = this.nowS + step.forS + (step.kind === 'refuse' ? 60 : 0) + lateS;
-      this.#blocked = { fromS: untilS < this.nowS ? this.nowS : fromS, untilS: Math.max(untilS, endS) };
-    }
+    else if (step.kind === 'silence') this.#truth.silence(step.target, this.nowS + step.forS);
+    else this.#blockDelivery(step.kind === 'refuse' ? step.forS + retryS : step.forS);
   }
 
-  #applyToNode(step: NodeStep, host: Subject): void {
-    if (step.kind === 'maintenance') host.isInMaintenance = step.isEnabled;
-    else if (step.kind === 'acknowledge') {
-      const subject = this.#subject('check', step.node, step.id);
-      subject.acknowledged ||= subject.severity;
-      subject.acknowledgedS = this.nowS;
-    } else if ('status' in step) this.#report(step.kind, step.node, step);
-    else if ('checks' in step) {
-      host.status = 'alive';
-      for (const check of step.checks) this.#report(step.kind, step.node, check);
-    } else if (step.kind !== 'reap') Object.assign(host, { status: step.kind, sinceS: this.nowS });
-  }
-
-  #report(kind: string, node: string, { id, service, status }: Check): void {
-    const subject = this.#subject('check', node, id, service);
-    const whole = service === '' ? null : this.#subject('service', '', service, service);
-    // A host that returns is in discovery with its old results until it reports new ones.
-    if (whole && kind === 'boot') whole.healthyS = this.nowS;
-    if (kind === 'register' || kind === 'boot' || kind === 'start') {
-      const breakS = this.nowS - subject.failedS;
-      const isCrashLoop = kind === 'register' && !subject.hasPassed && breakS <= shortS;
-      if (!isCrashLoop) subject.mustFromS = this.nowS + startPeriodS;
-      const isNew = breakS > (subject.hasPassed ? longS : slowRestartS);
-      if (kind !== 'start' && isNew) subject.mayFromS = this.nowS + startPeriodS;
-      Object.assign(subject, { id, hasPassed: false });
-    }
-    if (kind === 'deregister' && this.nowS - subject.failedS <= longS) subject.removedS = this.nowS;
-    // The healthy instance that a canary has replaced.
-    if (id !== subject.id) return;
-    subject.status = kind === 'deregister' ? 'gone' : status;
-    if (subject.status !== 'passing') return;
-    // A start in time was no failure.
-    if (this.nowS < subject.mayFromS) Object.assign(subject, { failedS: never, failingS: 0 });
-    Object.assign(subject, { hasPassed: true, mayFromS: 0, mustFromS: 0 });
-  }
-
+  /** Checks that no receiver lacks a message in this second. */
   tick(): void {
-    for (const subject of this.#subjects) if (subject.kind !== 'service') this.#observe(subject);
-    for (const subject of this.#subjects) {
-      const causes = subject.kind === 'service' ? this.#observeService(subject) : [];
+    this.#truth.observe(this.nowS);
+    for (const subject of this.#truth.subjects) {
       for (const { address } of this.#configuration.receivers) {
-        if (subject.severity !== '') this.#expect(subject, address, causes);
+        if (subject.severity !== '') this.#followFailure(subject, address);
         this.#checkLastMessage(subject, address);
       }
     }
   }
 
-  #observe(subject: Subject): void {
+  /** Checks that a message is true and needed, and records what its receiver now believes. */
+  receive(message: Message): void {
+    for (const subject of this.#truth.subjects) {
+      const view = this.#view(subject, message.to);
+      const alert = message.alerts.findLast((each) => each.subject === subject.key);
+      const previous = view.openIncidents.get(message.incident);
+      if (previous !== undefined || alert !== undefined) view.lastMessageS = this.nowS;
+      if (previous?.severity === 'critical') view.lastKnownCriticalS = this.nowS;
+      const isEnd = message.kind === 'resolved' || message.kind === 'steady' || alert?.hasEnded;
+      if (isEnd) this.#receiveEnd(subject, message, alert);
+      else if (alert !== undefined && message.kind !== 'acknowledged')
+        this.#receiveFailure(subject, message, alert);
+    }
+  }
+
+  #blockDelivery(forS: number): void {
+    const { fromS, untilS } = this.#blocked;
+    const isBlockedAlready = this.nowS <= untilS;
+    this.#blocked = {
+      fromS: isBlockedAlready ? fromS : this.nowS,
+      untilS: Math.max(untilS, this.nowS + forS + toleranceS),
+    };
+  }
+
+  /** For a subject that is failing in this second: records whether the receiver may be told, and checks what it must be told. */
+  #followFailure(subject: Subject, to: string): void {
     const { nowS } = this;
-    const host = this.#subjects.find(({ node }) => node === subject.node)!;
-    const isDown =
-      host.status === 'crash' || (host.status === 'shutdown' && nowS >= host.sinceS + missingAfterS);
-    const isFailing =
-      host.status !== 'retire' && (subject.status === 'warning' || subject.status === 'critical');
-    this.#setSeverity(subject, subject === host && isDown ? 'critical' : isFailing ? subject.status : '');
-    // A status lasts until the next second begins, and may be notified in that instant.
-    subject.may = !host.isInMaintenance && nowS + 1 >= Math.max(host.silencedUntilS, subject.mayFromS);
-    subject.must = subject.may && nowS >= subject.mustFromS && (subject === host || host.status === 'alive');
-  }
-
-  /** Returns the failures that keep its instances out of discovery. */
-  #observeService(subject: Subject): Subject[] {
-    const ofHost = ({ node }: Subject) =>
-      this.#subjects.filter((each) => each.node === node && !each.service);
-    const all = this.#subjects
-      .filter(({ service, status }) => service === subject.service && status !== 'gone')
-      .map((own) => [...ofHost(own), own])
-      .filter(([host]) => host!.status !== 'retire');
-    const isCritical = ({ severity }: Subject) => severity === 'critical';
-    // A host that was shut down counts again when it is missing.
-    const active = all
-      .map((parts) => (parts[0]!.status === 'shutdown' ? parts.slice(0, 1).filter(isCritical) : parts))
-      .filter(([host]) => host !== undefined && !host.isInMaintenance);
-    const isDown = all.length > 0 && active.every((parts) => parts.some(isCritical));
-    const causes = isDown ? active.flat().filter(isCritical) : [];
-    this.#setSeverity(subject, isDown ? 'critical' : '');
-    // With only stopped hosts and maintenance, its problem may stay open or end.
-    if (causes.length === 0) subject.healthyS = this.nowS;
-    // A crash loop that moves from host to host has no start period of its own each time.
-    const isLoop = ({ service, removedS }: Subject) =>
-      service === subject.service && removedS >= subject.changedS - slowRestartS;
-    subject.may = causes.some(({ may, hasPassed }) => may || (!hasPassed && this.#subjects.some(isLoop)));
-    subject.must = subject.may && causes.every(({ must, acknowledged }) => must && acknowledged === '');
-    return causes;
-  }
-
-  #setSeverity(subject: Subject, severity: string): void {
-    if (severity !== subject.severity) subject.changedS = this.nowS;
-    subject.severity = severity;
-    if (this.nowS - subject.failedS > (subject.hasPassed ? longS : slowRestartS)) subject.failingS = 0;
-    if (subject.failingS === 0 || (severity === 'critical' && subject.acknowledged === 'warning'))
-      subject.acknowledged = '';
-    subject[severity === '' ? 'healthyS' : 'failedS'] = this.nowS;
-    if (severity !== '') subject.failingS += 1;
-  }
-
-  /** At any hour, and also by escalation. */
-  #routes(subject: Subject, to: string): Route[] {
-    const own = this.#configuration.routes.filter((route) => route.to === to || route.escalation?.to === to);
-    return own.filter((route) => selects(route, subject));
-  }
-
-  #expect(subject: Subject, to: string, causes: readonly Subject[]): void {
-    const { nowS } = this;
-    const view = viewOf(subject, to);
+    const view = this.#view(subject, to);
     const routes = this.#routes(subject, to);
-    const active = routes.filter(({ hours }) => !hours || (nowS + 1 >= hours.fromS && nowS < hours.untilS));
-    const route = active.find((each) => each.to === to);
-    const { delayS = subject.kind === 'node' ? 0 : 3, escalation, repeatS } = route ?? {};
-    const isDue = (route && subject.failingS >= delayS) || active.some((each) => each.to !== to);
-    if (subject.may && isDue) view.mayS = nowS;
-    for (const { group } of active)
-      view.groupS = Math.max(view.groupS, group ? group.waitS + group.intervalS : 0);
-    const isHeld = !subject.must || subject.acknowledged !== '';
-    if (isHeld || (routes.length > 0 && (!route || nowS - subject.changedS < delayS))) view.freeS = nowS;
-    if (isHeld) view.mustS = never;
-    if (isHeld || route === undefined || subject.severity !== 'critical') return;
-    const getsCause = (other: string) => causes.some((cause) => this.#routes(cause, other).length > 0);
-    if (!route.match.kind && getsCause(to)) return;
-    if (nowS - view.mustS > shortS || view.route !== route)
-      Object.assign(view, { owedS: 0, owedFromS: nowS, route });
-    view.mustS = nowS;
-    view.owedS += 1;
-    const waitS = lateS + view.groupS;
-    const overdueS = view.owedS - delayS - waitS;
-    if (overdueS < 0 || nowS < this.#blocked.untilS) return;
-    const unbrokenS = nowS - subject.changedS - lateS;
-    const knows = (each: View) =>
-      [...each.open.values()].some(({ severity }) => severity === 'critical') ||
-      (unbrokenS < each.groupS && each.criticalS >= view.owedFromS);
-    if (!knows(view)) this.#fail('critical arrives', subject, to);
-    else if (Math.min(unbrokenS, overdueS) > 120 && [...view.open.values()].every(isFlapping))
-      this.#fail('flapping hides nothing', subject, to);
-    if (repeatS && Math.min(overdueS, nowS - view.toldS - waitS) > repeatS)
-      this.#fail('critical is repeated', subject, to);
-    const next = escalation && viewOf(subject, escalation.to);
-    if (next && overdueS > escalation.afterS + next.groupS && !knows(next) && !getsCause(escalation.to))
-      this.#fail('critical escalates', subject, escalation.to);
-  }
-
-  #checkLastMessage(subject: Subject, to: string): void {
-    const view = viewOf(subject, to);
-    const quietS = this.nowS - Math.max(subject.changedS, view.freeS, this.#blocked.untilS);
-    if (view.open.size === 0 || quietS < 60 + lateS + 5 * view.groupS) return;
-    for (const { severity, kind } of view.open.values()) {
-      const isWrong = kind === 'flapping' || severity !== subject.severity;
-      if (isWrong && ((view.told < 2 && !view.groupS) || quietS > 360 + 5 * view.groupS))
-        this.#fail('the last message is true', subject, to);
+    const activeRoutes = routes.filter((route) => isWithinHours(route, nowS));
+    const directRoute = activeRoutes.find((route) => route.to === to);
+    const delayS = delayOf(directRoute, subject);
+    for (const { group } of activeRoutes) {
+      if (group !== undefined) view.groupDelayS = Math.max(view.groupDelayS, group.waitS + group.intervalS);
     }
+
+    const hasOutlastedDelay = directRoute !== undefined && subject.failingForS >= delayS;
+    const mayEscalate = activeRoutes.some((route) => route.to !== to);
+    if (subject.mayNotify && (hasOutlastedDelay || mayEscalate)) view.lastAllowedS = nowS;
+
+    if (!subject.mustNotify || subject.acknowledgedSeverity !== '') {
+      view.lastExcusedS = nowS;
+      view.owed = null;
+      return;
+    }
+    const isWaiting = directRoute === undefined || nowS - subject.changedS < delayS;
+    if (routes.length > 0 && isWaiting) view.lastExcusedS = nowS;
+
+    if (directRoute === undefined || subject.severity !== 'critical') return;
+    // A receiver that is told why a service is down needs no second message, unless its route asks for services.
+    if (directRoute.match.kind === undefined && this.#getsCause(subject, to)) return;
+    if (view.owed === null || view.owed.route !== directRoute || nowS - view.owed.lastS > shortBreakS)
+      view.owed = { route: directRoute, firstS: nowS, lastS: nowS, durationS: 0 };
+    view.owed.lastS = nowS;
+    view.owed.durationS += 1;
+    this.#checkOwedMessages(subject, to, view.owed);
   }
 
-  receive({ to, incident, kind, severity, alerts }: Message): void {
+  /** Checks that the first message, the reminders and the escalation of a critical failure have arrived in time. */
+  #checkOwedMessages(subject: Subject, to: string, { route, durationS }: OwedFailure): void {
     const { nowS } = this;
-    const decidedS = (nowS <= this.#blocked.untilS ? this.#blocked.fromS : nowS) - longS;
-    for (const subject of this.#subjects) {
-      const view = viewOf(subject, to);
-      const alert = alerts.findLast((each) => each.subject === subject.key);
-      const known = view.open.get(incident);
-      if (known || alert) view.toldS = nowS;
-      if (known?.severity === 'critical') view.criticalS = nowS;
-      if (kind === 'resolved' || kind === 'steady' || alert?.hasEnded) {
-        view.open.delete(incident);
-        // It may also say that the problem has a severity that this receiver does not get.
-        const isOther = alert?.status === 'warning' || alert?.status === 'critical';
-        if (known && !isOther && subject.healthyS < decidedS - 5 * view.groupS)
-          this.#fail('no false recovery', subject, to);
-      } else if (alert && kind !== 'acknowledged') {
-        // The problem of a check stays open for a while after its deregistration.
-        const isRestarting = subject.may && subject.removedS >= decidedS;
-        if (!known && !isRestarting && view.mayS < decidedS) this.#fail('no needless message', subject, to);
-        if (kind === 'flapping' && view.told === 0) this.#fail('flapping hides nothing', subject, to);
-        const isTaken = subject.acknowledgedS > subject.changedS && subject.acknowledgedS < decidedS;
-        if (kind === 'repeat' && alerts.length === 1 && isTaken)
-          this.#fail('acknowledged is quiet', subject, to);
-        const isCritical = severity === 'critical' && (kind === 'flapping' || alert.status !== 'warning');
-        const lastKind = kind === 'repeat' && known ? known.kind : kind;
-        view.open.set(incident, { severity: isCritical ? 'critical' : 'warning', kind: lastKind });
-        view.told += Number(kind !== 'repeat');
-      }
+    const view = this.#view(subject, to);
+    const allowedLatenessS = toleranceS + view.groupDelayS;
+    const overdueS = durationS - delayOf(route, subject) - allowedLatenessS;
+    if (overdueS < 0 || nowS < this.#blocked.untilS) return;
+
+    const unbrokenS = nowS - subject.changedS - toleranceS;
+    // After a short break, a group may have reported the recovery and still be waiting to report the next failure.
+    const isInformed = (other: ReceiverView) =>
+      other.believesCritical() ||
+      (unbrokenS < other.groupDelayS && other.lastKnownCriticalS >= view.owed!.firstS);
+
+    if (!isInformed(view)) {
+      this.#violate('critical arrives', subject, to);
+    } else if (Math.min(unbrokenS, overdueS) > flappingMaxS) {
+      const knowsOnlyFlapping = [...view.openIncidents.values()].every(({ kind }) => kind === 'flapping');
+      if (knowsOnlyFlapping) this.#violate('flapping hides nothing', subject, to);
+    }
+
+    const { repeatS, escalation } = route;
+    const silentForS = Math.min(overdueS, nowS - view.lastMessageS - allowedLatenessS);
+    if (repeatS !== undefined && silentForS > repeatS) this.#violate('critical is repeated', subject, to);
+
+    if (escalation === undefined) return;
+    const nextView = this.#view(subject, escalation.to);
+    const isEscalationDue = overdueS > escalation.afterS + nextView.groupDelayS;
+    if (isEscalationDue && !isInformed(nextView) && !this.#getsCause(subject, escalation.to))
+      this.#violate('critical escalates', subject, escalation.to);
+  }
+
+  /** Once a subject has not changed for a while, every incident that is still open must show its true severity. */
+  #checkLastMessage(subject: Subject, to: string): void {
+    const view = this.#view(subject, to);
+    if (view.openIncidents.size === 0) return;
+    const quietS = this.nowS - Math.max(subject.changedS, view.lastExcusedS, this.#blocked.untilS);
+    const mayBeFlapping = view.failureMessages >= 2 || view.groupDelayS > 0;
+    const isCorrectionDue = mayBeFlapping
+      ? quietS > flappingCorrectionS + groupRecoveryFactor * view.groupDelayS
+      : quietS >= correctionS;
+    if (!isCorrectionDue) return;
+    for (const { severity, kind } of view.openIncidents.values()) {
+      if (kind === 'flapping' || severity !== subject.severity)
+        this.#violate('the last message is true', subject, to);
     }
   }
 
-  #subject(kind: string, node: string, id = '', service = ''): Subject {
-    const key = subjectOf(node, id);
-    if (!this.#subjects.some((each) => each.key === key))
-      this.#subjects.push(newSubject(key, kind, node, service));
-    return this.#subjects.find((each) => each.key === key)!;
+  /** Handles a message that closes its incident, or that ends the part of this subject in the incident. */
+  #receiveEnd(subject: Subject, { to, incident }: Message, alert: Alert | undefined): void {
+    const view = this.#view(subject, to);
+    const wasOpen = view.openIncidents.delete(incident);
+    // An incident also ends when its problem changes to a severity that this receiver does not get. That message claims no recovery.
+    const claimsRecovery = alert?.status !== 'warning' && alert?.status !== 'critical';
+    const wasHealthy = subject.lastHealthyS >= this.#oldestNewsS() - groupRecoveryFactor * view.groupDelayS;
+    if (wasOpen && claimsRecovery && !wasHealthy) this.#violate('no false recovery', subject, to);
   }
 
-  #fail(rule: string, { key, severity, changedS }: Subject, to: string): void {
+  /** Handles a message which says that the subject is failing or flapping. */
+  #receiveFailure(subject: Subject, { to, incident, kind, severity, alerts }: Message, alert: Alert): void {
+    const view = this.#view(subject, to);
+    const previous = view.openIncidents.get(incident);
+    const oldestNewsS = this.#oldestNewsS();
+
+    // The problem of a check stays open for a while after its deregistration, and may be notified during that time.
+    const mayBeRestarting = subject.mayNotify && subject.removedAfterFailureS >= oldestNewsS;
+    const isAllowed = view.lastAllowedS >= oldestNewsS || mayBeRestarting;
+    if (previous === undefined && !isAllowed) this.#violate('no needless message', subject, to);
+
+    if (kind === 'flapping' && view.failureMessages === 0)
+      this.#violate('flapping hides nothing', subject, to);
+
+    // A reminder for a group may be meant for another subject in the group.
+    const isOwnReminder = kind === 'repeat' && alerts.length === 1;
+    const isAcknowledged = subject.acknowledgedS > subject.changedS && subject.acknowledgedS < oldestNewsS;
+    if (isOwnReminder && isAcknowledged) this.#violate('acknowledged is quiet', subject, to);
+
+    // The severity of a message is the worst in its group, so the status of the alert counts too.
+    const isCritical = severity === 'critical' && (kind === 'flapping' || alert.status !== 'warning');
+    view.openIncidents.set(incident, {
+      severity: isCritical ? 'critical' : 'warning',
+      kind: kind === 'repeat' && previous !== undefined ? previous.kind : kind,
+    });
+    if (kind !== 'repeat') view.failureMessages += 1;
+  }
+
+  /** The earliest second that a message which arrives now may be about. The message may have waited while delivery was blocked. */
+  #oldestNewsS(): number {
+    const { fromS, untilS } = this.#blocked;
+    return (this.nowS <= untilS ? fromS : this.nowS) - longBreakS;
+  }
+
+  /** The routes that can send the subject to the receiver, directly or by escalation, whatever their `hours` are. */
+  #routes(subject: Subject, to: string): Route[] {
+    return this.#configuration.routes.filter(
+      (route) => (route.to === to || route.escalation?.to === to) && subject.isSelectedBy(route),
+    );
+  }
+
+  /** Whether a route sends the receiver one of the failures that have taken this service down. */
+  #getsCause({ causes }: Subject, to: string): boolean {
+    return causes.some((cause) => this.#routes(cause, to).length > 0);
+  }
+
+  #view(subject: Subject, to: string): ReceiverView {
+    const views = this.#views.get(subject) ?? this.#views.set(subject, new Map()).get(subject)!;
+    return views.get(to) ?? views.set(to, new ReceiverView()).get(to)!;
+  }
+
+  #violate(rule: string, { key, severity, changedS }: Subject, to: string): void {
+    if (this.violations.has(rule)) return;
     const text = `for ${to} at ${this.nowS} s; ${key} is ${severity || 'healthy'} since ${changedS} s`;
-    if (!this.violations.has(rule)) this.violations.set(rule, text);
+    this.violations.set(rule, text);
   }
 }
 
-function viewOf({ views }: Subject, to: string): View {
-  return views.get(to) ?? views.set(to, newView()).get(to)!;
+function delayOf(route: Route | undefined, { kind }: Subject): number {
+  return route?.delayS ?? (kind === 'node' ? 0 : defaultDelayS);
 }
 
-function selects({ match }: Route, subject: Subject): boolean {
-  for (const field in match) {
-    const pattern = match[field as keyof typeof match]!;
-    const value = subject[field as keyof typeof match];
-    const isEqual = pattern.endsWith('*') ? value.startsWith(pattern.slice(0, -1)) : value === pattern;
-    if (pattern[0] === '!' ? value === pattern.slice(1) : !isEqual) return false;
-  }
-  return true;
+/** The second before `hours` begin counts too, because a status lasts until the next second begins. */
+function isWithinHours({ hours }: Route, nowS: number): boolean {
+  return hours === undefined || (nowS + 1 >= hours.fromS && nowS < hours.untilS);
 }
