@@ -1,4 +1,7 @@
-/** Problems of checks. They follow the events, because one command can contain a failure and its recovery. */
+/**
+ * Keeps the problems of checks up to date. The code reacts to events instead of reading the catalog, because one command can contain
+ * both a failure and its recovery, and the catalog would only show the recovery.
+ */
 
 import { builtInChecks, isMaintenanceId, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
@@ -6,35 +9,23 @@ import { startPeriodOf } from '../../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
-import {
-  counted,
-  end,
-  fail,
-  isFailing,
-  isStarting,
-  type Moment,
-  momentOf,
-  outputLengthMax,
-  type ProblemChange,
-  pause,
-  put,
-  restarted,
-  restartsMax,
-} from './lifecycle.ts';
-import { deleteIn, newestRows, type ProblemRow, rowsOf, setIn } from './state.ts';
+import { end, fail, type Moment, momentOf, outputLengthMax, pause, put } from './lifecycle.ts';
+import { afterRemoval, afterShutdown, isStarting, startOf } from './start-period.ts';
+import { counted, deleteIn, isFailing, type ProblemChange, type ProblemRow, rowsOf, setIn } from './state.ts';
 import { subjectOf } from './subject.ts';
 
 const badStatuses: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
-/** How long an agent that has returned may take to register its checks again. */
+/** How long an agent may take to register its checks again after its node has returned. A check that is not back by then was removed. */
 const registerMs = 60_000;
 
-/** For `check.added` and `check.changed`. */
+/** Handles the events `check.added` and `check.changed`. */
 export function onCheckStatus(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
   const { Node: node, Check: check, To: status } = event;
-  // Checks fail while their host shuts down.
+  // Services stop while their host shuts down. A failure that arrives after the node has left is therefore no problem.
   if (catalog.node(node)?.state === 'left' && status !== 'passing') return;
   const at = momentOf(change, event);
+  // The same command may have removed the check again. Its names and labels are then only known from its problem.
   const known = catalog.check(node, check) === undefined ? state.problems.get(node)?.get(check) : undefined;
   const subject = {
     ...(known?.subject ?? subjectOf(catalog, node, check)),
@@ -48,6 +39,7 @@ export function onCheckStatus(change: ProblemChange, event: HealthEvent): void {
   observe(change, subject, status, event.Output, at);
 }
 
+/** Pauses, continues or ends the problem of a check according to its new status. */
 function observe(
   change: ProblemChange,
   subject: ProblemSubject,
@@ -68,7 +60,11 @@ function observe(
   }
 }
 
-/** Whether an agent registers a check without its earlier result. After a power cut its row still exists, so there is no `check.added`. */
+/**
+ * Whether the registration of a check that was passing means that the check is starting again, and so needs a new start period. That is
+ * the case if the check has no result, or if it fails within a minute after its node has returned. The event `check.added` does not
+ * cover this: after a power cut the check is still in the catalog, so registering it again adds nothing.
+ */
 export function startsAnew(
   { state, catalog, wallMs }: ProblemChange,
   node: string,
@@ -80,20 +76,17 @@ export function startsAnew(
   return hasReturned || status === 'pending';
 }
 
-/** Null if the check has passed. */
-export function startOf({ state, catalog }: ProblemChange, node: string, id: string): ProblemRow['start'] {
-  const clusterMs = state.checkStarts.get(node)?.get(id);
-  if (clusterMs === undefined) return null;
-  return { clusterMs, periodMs: startPeriodOf(catalog.check(node, id) ?? { id, definition: {} }) };
-}
-
-/** Schedulers register a restarted instance with new ids. Its check takes over the problem of a removed check with the same names. */
+/**
+ * Lets a newly registered check take over the problem of its predecessor, so that a crash loop is one problem. Schedulers often register
+ * a restarted instance with new ids. The predecessor is therefore the check with the same id, or else a removed check on the same node
+ * with the same check name and service name.
+ */
 function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Moment): void {
   const { state, catalog } = change;
   const { node, check } = subject;
   const row =
     state.problems.get(node)?.get(check) ??
-    // The newest, or a crash loop would take turns between two problems.
+    // Take the predecessor that failed last. Otherwise the runs of a crash loop could alternate between two problems.
     rowsOf(state, node)
       .filter(
         (other) =>
@@ -105,62 +98,36 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
       .sort((a, b) => b.countedClusterMs - a.countedClusterMs)[0];
   if (row === undefined) return;
   if (row.subject.check !== check) deleteIn(state.problems, node, row.subject.check);
-  put(change, { ...afterReturn(row, at), subject });
+  put(change, { ...afterShutdown(row, at.clusterMs), subject });
 }
 
-/** A start period that a shutdown has interrupted begins again. */
-function afterReturn(row: ProblemRow, { clusterMs }: Moment): ProblemRow {
-  return row.paused === 'left' && isStarting(row) ? restarted(row, clusterMs) : row;
-}
-
-/** For `check.removed` and `service.deregistered`. */
+/** Handles the events `check.removed` and `service.deregistered`. The second event stands for all checks of the instance. */
 export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void {
   const at = momentOf(change, event);
   for (const row of rowsOf(change.state, event.Node)) {
     const { check, service } = row.subject;
     if (event.Check === '' ? service !== event.Service : check !== event.Check) continue;
-    // Built-in checks are removed when their cause has ended.
+    // rollcall removes a built-in check such as `_agent_disk` when the trouble is over, so that removal is normally a recovery.
     if (isReservedCheckId(check)) end(change, row, at, endsInFailure(change, row) ? '' : 'passing');
-    else pause(change, afterRemoval(change, row, at), 'deregistered', at);
+    else pause(change, afterRemoval(change, row, at.clusterMs), 'deregistered', at);
   }
 }
 
-/** It is no recovery if the agents of a target agree again because all of them see the failure, or none is left. */
+/**
+ * Whether the removal of a built-in check must not be reported as a recovery. The check which says that the agents disagree about a
+ * target is also removed when all agents see the target fail, or when no agent is left to check the target.
+ */
 function endsInFailure({ catalog }: ProblemChange, { subject: { node, check } }: ProblemRow): boolean {
   const isFailed = ({ id, status }: CheckRow) => !isReservedCheckId(id) && badStatuses.has(status);
   return check === builtInChecks.disagreement.id && catalog.checksOf(node).some(isFailed);
 }
 
 /**
- * Ends the start period if the same check was removed without passing on other nodes, one after the other. That is decided at the
- * removal, so that the instance which ends such a crash loop has its whole period. A problem of the service already reports the loop.
+ * Continues the problems of the checks of a node that has returned.
+ *
+ * Checks that the catalog dropped when the node left get a minute to be registered again; after that their problems end. Checks that are
+ * still in the catalog, as those of a server are, cause no `check.added`, so their start period and their problem are resumed here.
  */
-function afterRemoval({ state }: ProblemChange, row: ProblemRow, at: Moment): ProblemRow {
-  if (row.subject.service === '' || !isFailing(row) || !isStarting(counted(row, at.clusterMs))) return row;
-  const { node, serviceName, checkName } = row.subject;
-  if (state.problems.get('')?.get(serviceName)?.ended === null) return row;
-  const failedStarts = newestRows(state).filter(
-    ({ subject, start, paused, ended }) =>
-      start !== null &&
-      (paused === 'deregistered' || ended?.status === '') &&
-      subject.node !== node &&
-      subject.serviceName === serviceName &&
-      subject.checkName === checkName,
-  );
-  // One problem stands for the whole loop, as long as its row is kept.
-  if (!failedStarts.every(isStarting)) return row;
-  let startMs = row.start!.clusterMs;
-  for (let restarts = 0; restarts <= restartsMax; restarts++) {
-    const before = failedStarts.filter(
-      (other) => other.countedClusterMs <= startMs && other.start!.clusterMs < startMs,
-    );
-    if (before.length === 0) return row;
-    startMs = before.reduce((newestMs, { start }) => Math.max(newestMs, start!.clusterMs), -Infinity);
-  }
-  return { ...row, start: { clusterMs: row.start!.clusterMs, periodMs: 0 } };
-}
-
-/** A server still has its checks when it returns. Other agents register theirs again, unless they were removed meanwhile. */
 export function resumeChecks(change: ProblemChange, node: string, at: Moment): void {
   const { state, catalog } = change;
   for (const row of rowsOf(state, node)) {
@@ -172,17 +139,20 @@ export function resumeChecks(change: ProblemChange, node: string, at: Moment): v
     });
   }
   for (const { id, status, output, modifyIndex } of catalog.checksOf(node)) {
-    // Checks that this command has written have their own events.
+    // A check that this command has written has an event of its own, which `onCheckStatus` handles.
     if (id === serfHealth || isMaintenanceId(id) || modifyIndex === change.index) continue;
     const row = state.problems.get(node)?.get(id);
     if (row !== undefined && isFailing(row)) continue;
-    if (row !== undefined) put(change, afterReturn(row, at));
+    if (row !== undefined) put(change, afterShutdown(row, at.clusterMs));
     setIn(state.checkStarts, node, id, at.clusterMs);
     observe(change, subjectOf(catalog, node, id), status, output, at);
   }
 }
 
-/** Takes over what changes without an event: names, labels, start periods, and the output of external checks. */
+/**
+ * Copies changes that cause no event from the catalog into the failing problems of a node: names, labels, the length of the start period,
+ * and the output of external checks. Also forgets the start times of checks that no longer exist.
+ */
 export function refreshChecks(change: ProblemChange, node: string): void {
   const { state, catalog, index } = change;
   for (const id of state.checkStarts.get(node)?.keys() ?? []) {

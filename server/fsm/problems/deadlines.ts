@@ -1,6 +1,9 @@
-/** What changes with time alone: a node becomes missing, the problem of a removed check ends, ended problems are deleted. */
+/**
+ * Changes that only need time to pass: a stopped node becomes missing, the problem of a removed check ends, and old problems are deleted.
+ * The state machine reads no clock, so the leader calls `dueCommand` regularly and proposes `problems.expire` when a deadline has passed.
+ */
 import type { ApplyResult } from '../outcome.ts';
-import { end, momentOf, type ProblemChange } from './lifecycle.ts';
+import { end, momentOf } from './lifecycle.ts';
 import { reportMissing } from './nodes.ts';
 import { isWaitingForChecks, updateService } from './services.ts';
 import {
@@ -8,15 +11,16 @@ import {
   allRows,
   deleteIn,
   newestRows,
+  type ProblemChange,
   type ProblemRow,
   type ProblemsState,
   placeOf,
 } from './state.ts';
 
-/** Deleting can wait this long, so that one command deletes many rows. */
+/** How long the deletion of an old problem may be overdue. Waiting lets one Raft command delete many problems. */
 const deleteSlackMs = 60_000;
 
-/** The command that the leader has to propose at this time of the cluster, or null. */
+/** Returns the command `problems.expire` if any deadline has passed at the given time, and otherwise null. */
 export function dueCommand(state: ProblemsState, { clusterMs }: { readonly clusterMs: number }) {
   const isDue =
     missingNodes(state, clusterMs).length > 0 ||
@@ -26,6 +30,7 @@ export function dueCommand(state: ProblemsState, { clusterMs }: { readonly clust
   return isDue ? ({ kind: 'problems.expire', v: 1 } as const) : null;
 }
 
+/** Applies the command `problems.expire`: handles every deadline that has passed. */
 export function applyExpire(change: ProblemChange, _body: object): ApplyResult {
   const { state } = change;
   const { clusterMs } = state;
@@ -42,13 +47,17 @@ export function applyExpire(change: ProblemChange, _body: object): ApplyResult {
   return {};
 }
 
+/** The stopped nodes that have not returned within their `missing_after` and have not been reported yet. */
 function missingNodes({ absentNodes }: ProblemsState, clusterMs: number): AbsentNode[] {
   return [...absentNodes.values()].filter(
     ({ missingClusterMs }) => (missingClusterMs ?? Infinity) <= clusterMs,
   );
 }
 
-/** A service that lost its instances in a shutdown keeps its problem as long as they keep theirs. */
+/**
+ * The paused problems whose time is up. The problem of a service is left out while one of its causes is on a host that is expected back,
+ * because shutting down the host of a failing instance does not repair the service.
+ */
 function removedRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
   const open = newestRows(state).filter(({ ended }) => ended === null);
   const expired = open.filter((row) => isExpired(row, clusterMs));
@@ -61,6 +70,7 @@ function removedRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
   return expired.filter((row) => isWaitingForChecks(row) || !row.causes.some((key) => staying.has(key)));
 }
 
+/** The ended problems that have been kept long enough. */
 function oldRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
   return allRows(state).filter((row) => row.ended !== null && isExpired(row, clusterMs));
 }

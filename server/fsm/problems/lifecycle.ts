@@ -1,8 +1,9 @@
 /**
- * The states of a problem of any kind:
+ * Begins, pauses and ends problems. Checks, nodes and services all use these functions. A problem is in one of three states:
  *
- *     failing ◀──▶ paused (no current result)
- *     failing, paused ──▶ ended ── fails again soon ──▶ failing, with the same id
+ * - failing: the subject has a bad status, and the durations of the problem grow.
+ * - paused: the problem is still open, but the subject has no current result, for example while an instance restarts.
+ * - ended: the subject has recovered or is gone. If the subject fails again soon, the same problem is reopened.
  */
 
 import { createHash } from 'node:crypto';
@@ -10,31 +11,40 @@ import { stoppingMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
-import { type ProblemRow, type ProblemsState, placeOf, rowsOf, setIn } from './state.ts';
+import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts';
+import { counted, isFailing, type ProblemChange, type ProblemRow, placeOf, rowsOf, setIn } from './state.ts';
 
-export type ProblemChange = Change<ProblemsState>;
-
-/** A failure this soon after a recovery continues the problem. */
+/**
+ * A failure within this time after a recovery reopens the problem, and the durations add up. Without this, a check that keeps failing
+ * for 10 s at a time would never outlast a route's `delay` of 30 s.
+ */
 const reopenMs = 60_000;
-/** How long a problem stays open after a deregistration. Nomad waits up to 19 s before it restarts a task. */
+/**
+ * How long a problem stays open after its subject is deregistered. Schedulers restart a crashed instance by deregistering it and
+ * registering it again, and a crash loop should be one problem. Nomad waits up to 19 s in between.
+ */
 const deregisteredMs = 30_000;
-/** A start period that has not led to a passing result continues after a deregistration of up to this length. */
-const slowRestartMs = 5 * 60_000;
-/** With more restarts and no passing result, it is a crash loop, however short each run is. */
-export const restartsMax = 2;
+/** How long an ended problem is kept, so that the leader can still notify it and a restart can continue it. */
 const keepEndedMs = 10 * 60_000;
+/** Maximum size of `ProblemsState.earlierProblems`. Beyond this size, the oldest entry is dropped. */
 const earlierMax = 10_000;
+/** Maximum number of characters of a check's output that a problem stores. */
 export const outputLengthMax = 2_000;
 
-/** When something was observed, and the event that tells it. */
+/** When a status was observed, and which event reports it. */
 export interface Moment {
   readonly wallMs: number;
   readonly clusterMs: number;
+  /** The offset of the event in the event log. */
   readonly offset: number;
+  /** Whether a silence or maintenance applied to the event. */
   readonly isMarked: boolean;
 }
 
-/** Default: the time of the command. */
+/**
+ * The moment at which the agent observed the event, which can be long before the servers learn of it, for example after an election.
+ * Without an event, or if the event has no such time, this is the moment of the command.
+ */
 export function momentOf({ state, wallMs }: Change, event?: HealthEvent): Moment {
   const observedWallMs = event?.ObservedAt ? Math.min(wallMs, Date.parse(event.ObservedAt)) : wallMs;
   return {
@@ -45,46 +55,24 @@ export function momentOf({ state, wallMs }: Change, event?: HealthEvent): Moment
   };
 }
 
-export function isFailing(row: ProblemRow): boolean {
-  return row.ended === null && row.paused === '';
-}
-
-/** The row with its durations at this time of the cluster. */
-export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
-  const addedMs = clusterMs - row.countedClusterMs;
-  if (!isFailing(row) || addedMs <= 0) return row;
-  const criticalMs = row.criticalMs + (row.status === 'warning' ? 0 : addedMs);
-  return { ...row, failingMs: row.failingMs + addedMs, criticalMs, countedClusterMs: clusterMs };
-}
-
-/** For a row that `counted` has returned. */
-export function isStarting({ start, countedClusterMs }: ProblemRow): boolean {
-  return start !== null && start.periodMs > 0 && countedClusterMs < start.clusterMs + start.periodMs;
-}
-
-/** After a restart in its start period, the period counts from `fromMs`. In a crash loop it is over. */
-export function restarted(row: ProblemRow, fromMs: number): ProblemRow {
-  const { periodMs } = row.start!;
-  const clusterMs = row.restarts < restartsMax ? fromMs : row.countedClusterMs - periodMs;
-  return { ...row, start: { clusterMs, periodMs }, restarts: row.restarts + 1 };
-}
-
+/** A bad status of a subject. `start` is the start period that applies if the failure begins a new problem. */
 export type Failure = Pick<ProblemRow, 'subject' | 'status' | 'output' | 'start' | 'causes'>;
 
-/** Begins a problem, or continues that of the same subject. Returns its row. */
+/** Records that a subject is failing. Continues the existing problem of the subject, or begins a new problem. Returns the stored row. */
 export function fail(change: ProblemChange, failure: Failure, at: Moment): ProblemRow {
   const [node, place] = placeOf(failure.subject);
   const known = change.state.problems.get(node)?.get(place);
   const before = known && continued(counted(known, at.clusterMs), failure, at);
   if (known !== undefined && before === undefined) keepEarlier(change, known);
   const output = failure.output.slice(0, outputLengthMax);
+  // The status is unchanged, so only details such as the output are updated.
   if (known !== undefined && isFailing(known) && known.status === failure.status) {
     return put(change, { ...known, ...failure, output, start: before!.start });
   }
   const row = before ?? { ...newRow(change, failure, at), ...(known && { key: known.key }) };
   const isCritical = failure.status !== 'warning';
   const isWorse = row.ended !== null || (isCritical && row.status === 'warning');
-  // As with failures, only critical times that are close together add up.
+  // Critical times add up only if they are close together. After more than a minute as a warning, the count begins at zero.
   const wasLongWarning = known?.status === 'warning' && at.clusterMs - known.countedClusterMs > reopenMs;
   return put(change, {
     ...row,
@@ -93,6 +81,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
     start: row.start,
     severityOffset: isWorse ? at.offset : row.severityOffset,
     criticalMs: isCritical && wasLongWarning ? 0 : row.criticalMs,
+    // Nomad makes a check fail just before it stops the instance. To recognize that, the newest failure is measured separately.
     earlierMs: row.ended?.status === 'passing' && row.subject.service !== '' ? row.failingMs : row.earlierMs,
     criticalSinceWallMs: row.criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
     countedClusterMs: Math.max(row.countedClusterMs, at.clusterMs),
@@ -103,25 +92,28 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   });
 }
 
-/** The row with the start period that applies from now on; undefined if the failure is a new problem. */
+/**
+ * Decides whether a failure belongs to the existing problem of its subject. If so, returns that problem with the start period that
+ * applies from now on. Returns undefined if the failure is a new problem.
+ */
 function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow | undefined {
-  const gapMs = at.clusterMs - row.countedClusterMs;
+  const breakMs = at.clusterMs - row.countedClusterMs;
   if (row.ended === null) {
+    // A failure of less than 3 s may only have been the old instance stopping, so a new instance gets its own start period.
     const wasStopping = row.start === null && row.failingMs - row.earlierMs < stoppingMs;
-    // Only maintenance or a shutdown of its hosts keeps the problem of a service open for this long.
+    // Only problems of services have causes, and only a shutdown or maintenance of the hosts pauses such a problem for this long.
     const isAfterReboot =
-      row.paused !== '' && gapMs > deregisteredMs && isStarting(row) && row.causes.length > 0;
+      row.paused !== '' && breakMs > deregisteredMs && isStarting(row) && row.causes.length > 0;
     return wasStopping || isAfterReboot ? { ...row, start } : row;
   }
-  const isInStart = start !== null && at.clusterMs < start.clusterMs + start.periodMs;
-  if (row.ended.status === 'passing' || row.ended.status === 'alive') {
-    return gapMs <= reopenMs && !isInStart && !isStarting(row) ? { ...row, start: null } : undefined;
-  }
-  if (row.start === null || !isStarting(row) || !isInStart || gapMs > slowRestartMs) return undefined;
-  return restarted(row, row.start.clusterMs + gapMs);
+  const isInNewStart = at.clusterMs < endClusterMsOf(start);
+  const hasRecovered = row.ended.status === 'passing' || row.ended.status === 'alive';
+  if (!hasRecovered) return isInNewStart ? afterSlowRestart(row, breakMs) : undefined;
+  // Being critical during a start is normal, so that time is never added to a real failure before or after the start.
+  return breakMs <= reopenMs && !isInNewStart && !isStarting(row) ? { ...row, start: null } : undefined;
 }
 
-/** Whether it is the key of the problem of a node. */
+/** Whether a problem key belongs to a node. Keys look like `web-1/` for a node, `web-1/disk` for a check and `/shop` for a service. */
 export function isNodeKey(key: string): boolean {
   return key.indexOf('/') === key.length - 1;
 }
@@ -129,9 +121,9 @@ export function isNodeKey(key: string): boolean {
 function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): ProblemRow {
   const [node, place] = placeOf(failure.subject);
   const key = `${node.replaceAll('%', '%25').replaceAll('/', '%2F')}/${place}`;
-  // The problem of this check id may have moved to another id, with its key.
+  // A problem keeps its key when a restarted check with a new id takes it over. If the old id is used again, it needs another key.
   const isTaken = rowsOf(state, node).some((row) => row.key === key && placeOf(row.subject)[1] !== place);
-  // Several problems can begin at the same offset.
+  // The offset alone would not be a unique id, because one event can begin the problems of a check and of several services.
   const digest = createHash('sha256').update(`${index} ${key}`).digest('hex').slice(0, 8);
   return withKeys(failure, {
     key: isTaken ? `${key}/${at.offset}` : key,
@@ -153,7 +145,10 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
   });
 }
 
-/** Keeps a problem open while its subject has no result. */
+/**
+ * Keeps a problem open while its subject has no result, and stops counting its durations. If the reason is `deregistered`, the problem
+ * ends 30 s later unless the subject returns. Does nothing if there is no open problem.
+ */
 export function pause(
   change: ProblemChange,
   known: ProblemRow | undefined,
@@ -166,6 +161,10 @@ export function pause(
   put(change, { ...row, paused, expiresClusterMs });
 }
 
+/**
+ * Ends a problem. `status` says why: `passing` or `alive` for a recovery, `left` for a retired node, and '' if the subject was removed.
+ * Does nothing if there is no open problem.
+ */
 export function end(
   change: ProblemChange,
   row: ProblemRow | undefined,
@@ -183,12 +182,14 @@ export function end(
   });
 }
 
+/** Stores the row as the newest problem of its subject, and returns the row. */
 export function put(change: ProblemChange, row: ProblemRow): ProblemRow {
   setIn(change.state.problems, ...placeOf(row.subject), row);
   change.markChanged('problems');
   return row;
 }
 
+/** Keeps an ended problem that a new problem of the same subject is about to replace. */
 function keepEarlier({ state: { earlierProblems } }: ProblemChange, row: ProblemRow): void {
   earlierProblems.set(row.id, row);
   const [oldest] = earlierProblems.keys();

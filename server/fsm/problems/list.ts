@@ -1,24 +1,27 @@
-/** What is wrong: a function of the replicated state and the time. Its cost follows the number of problems, not of checks. */
+/**
+ * Turns the stored problems into the list that notifications, `rollcall problems`, the web page and metrics use. The cost depends on the
+ * number of problems, and not on the number of checks.
+ */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../state.ts';
 import { openWarnings } from '../tables/server-warnings.ts';
-import { counted, isFailing, isStarting } from './lifecycle.ts';
 import { serverProblem } from './servers.ts';
-import { allRows, type ProblemRow, rowsOf } from './state.ts';
+import { isStarting } from './start-period.ts';
+import { allRows, counted, isFailing, type ProblemRow, rowsOf } from './state.ts';
 
-/** Most rows have ended, and those do not change with time. */
+/** A cache for problems that are paused or have ended. They are the majority, and their durations no longer grow. */
 const unchanging = new WeakMap<ProblemRow, Problem>();
 
 type Now = { readonly clusterMs: number };
 
-/** The open problems, and those that ended in the last 10 minutes. `clusterMs` is the time of the cluster. */
+/** All open problems with their durations up to `now`, and the problems that ended in the last 10 minutes. */
 export function listProblems(state: Readonly<State>, now: Now): Problem[] {
   return problemsOf(state, allRows(state), now);
 }
 
 /**
- * As `listProblems`, with only those ended problems that can explain an open one: its causes, and checks that were removed. Nearly all
- * problems of a large cluster have ended.
+ * Like `listProblems`, but faster in a large cluster, where nearly all stored problems have ended. An ended problem is included only if it
+ * may explain the open problem of a service: it is one of the causes, or its subject was removed.
  */
 export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
   const causes = new Set(rowsOf(state, '').flatMap((row) => (row.ended === null ? row.causes : [])));
@@ -28,6 +31,7 @@ export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
 }
 
 function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], { clusterMs }: Now): Problem[] {
+  // Adding this difference to a cluster time gives the wall clock time.
   const toWallMs = state.events.wallMs - state.clusterMs;
   const problems = rows.map((row) => {
     if (isFailing(row)) return problemOf(counted(row, clusterMs), toWallMs);
@@ -46,7 +50,7 @@ function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], { clust
 function problemOf(row: ProblemRow, toWallMs: number): Problem {
   const { subject, start } = row;
   const kindOnNode = subject.check === '' ? 'node' : 'check';
-  // Written out key by key, which is many times faster than merging the two objects.
+  // Listing every field is many times faster than spreading `subject` and `row` into one object.
   return {
     node: subject.node,
     service: subject.service,

@@ -1,10 +1,12 @@
-/** Instances on missing hosts are no longer in the catalog. They count for their service like those on failed hosts. */
-import { isFailing, type ProblemChange } from './lifecycle.ts';
-import { type AbsentNode, type ProblemsState, rowsOf } from './state.ts';
+/**
+ * Finds the service instances of missing hosts. A shutdown removes the instances of a host from the catalog. If the host does not return
+ * within `missing_after`, those instances count as failed, so that a service whose hosts were all switched off becomes a problem.
+ */
+import { type AbsentNode, isFailing, type ProblemChange, type ProblemsState, rowsOf } from './state.ts';
 
 export type MissingInstance = AbsentNode['instances'][number];
 
-/** In the order in which their hosts stopped. */
+/** The instances that the named service had on missing hosts, in the order in which the hosts stopped. */
 export function missingInstances({ absentNodes }: ProblemsState, name: string): MissingInstance[] {
   const found: MissingInstance[] = [];
   for (const { missingClusterMs, instances } of absentNodes.values()) {
@@ -14,7 +16,10 @@ export function missingInstances({ absentNodes }: ProblemsState, name: string): 
   return found;
 }
 
-/** Names of the services whose missing instances this command may have changed. */
+/**
+ * The names of the services that have to be judged again because this command made a node missing, or ended the problem of a node. The
+ * catalog cannot report these services as changed, because it no longer has their instances.
+ */
 export function servicesOfMissingNodes({ state, events }: ProblemChange): string[] {
   const lost = events.flatMap(({ Kind, Node }) =>
     Kind === 'node.missing' ? (state.absentNodes.get(Node)?.services ?? []) : [],
@@ -22,6 +27,7 @@ export function servicesOfMissingNodes({ state, events }: ProblemChange): string
   const hasEnded = events.some(
     ({ Kind, Node }) => Kind.startsWith('node.') && state.problems.get(Node)?.get('')?.ended,
   );
+  // The record of a node that has returned or was retired is deleted already, so every failing service may be affected.
   const failing = hasEnded ? rowsOf(state, '').filter(isFailing) : [];
   return [...lost, ...failing.map(({ subject }) => subject.serviceName)].sort();
 }

@@ -1,4 +1,7 @@
-/** Problems of nodes. A node that has failed or was shut down is expected back until it is retired. */
+/**
+ * Keeps the problems of nodes up to date. Consul forgets a node that has left, so a host that never returns from a reboot goes unnoticed.
+ * rollcall instead expects a failed or stopped node back until the node is retired, for example with `rollcall force-leave`.
+ */
 import { isMaintenanceId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { missingAfterDefaultMs } from '../../../proto/schema/constants.ts';
@@ -6,15 +9,18 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { resumeChecks } from './checks.ts';
 import { evidenceSentence } from './evidence-sentence.ts';
-import { end, fail, momentOf, type ProblemChange, pause, put } from './lifecycle.ts';
+import { end, fail, momentOf, pause, put } from './lifecycle.ts';
 import { serviceSubject } from './services.ts';
-import { type AbsentNode, rowsOf } from './state.ts';
+import { type AbsentNode, type ProblemChange, rowsOf } from './state.ts';
 import { subjectOf } from './subject.ts';
 
-/** With more, the oldest is retired. */
+/** Maximum number of nodes that are expected back. Beyond this number, the node that stopped first is retired. */
 const absentMax = 10_000;
 
-/** Call it before a node that leaves, or a failed one that is reaped, loses its checks. */
+/**
+ * Remembers a node that is leaving, or a failed node that is being reaped, together with its services and maintenance. Call this function
+ * before the catalog removes the services and checks of the node. Does nothing after `rollcall leave` or with `missing_after: never`.
+ */
 export function expectBack(
   change: ProblemChange,
   { name, settings, journalId, state: nodeState }: NodeRow,
@@ -48,13 +54,14 @@ export function expectBack(
   if (state.absentNodes.size > absentMax) retireAbsent(change, oldest!, 'overflow');
 }
 
-/** Returns false if the node was not expected back. */
+/** Stops expecting a node back by emitting `node.retired`, which ends its problems. Returns false if the node was not expected back. */
 export function retireAbsent(change: ProblemChange, node: string, cause: HealthEvent['Cause']): boolean {
   if (!change.state.absentNodes.has(node)) return false;
   change.emit({ Kind: 'node.retired', Node: node, Cause: cause, Life: change.catalog.node(node)?.life ?? 0 });
   return true;
 }
 
+/** Emits `node.missing` for a node that has not returned from a shutdown in time. That event begins the problem of the node. */
 export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
   const { node } = absent.subject;
   change.state.absentNodes.set(node, { ...absent, missingClusterMs: null });
@@ -67,6 +74,7 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
   });
 }
 
+/** Handles the events whose kind begins with `node.`. They affect the problem of the node itself and the problems of its checks. */
 export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
   const { Node: node } = event;
@@ -92,7 +100,7 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
       resumeChecks(change, node, at);
       return;
     case 'node.left':
-      // An absence that is written late has ended already.
+      // The event can describe a past shutdown that is only logged now. The node is back already, so its problems must stay as they are.
       if (catalog.node(node)?.state === 'alive') return;
       if (absent === undefined) closeProblems(change, event, 'left');
       else pauseChecks(change, event);
@@ -107,6 +115,7 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
   }
 }
 
+/** Keeps the problems of a node's checks open while the node is away, because a reboot is no proof that they are repaired. */
 function pauseChecks(change: ProblemChange, event: HealthEvent): void {
   for (const row of rowsOf(change.state, event.Node)) {
     if (row.subject.check !== '' && row.paused !== 'deregistered')
@@ -114,6 +123,7 @@ function pauseChecks(change: ProblemChange, event: HealthEvent): void {
   }
 }
 
+/** Ends all problems of a node that will not return. `status` becomes `ended.status` of each problem. */
 function closeProblems(change: ProblemChange, event: HealthEvent, status: string): void {
   change.state.absentNodes.delete(event.Node);
   change.state.retiringNodes.delete(event.Node);

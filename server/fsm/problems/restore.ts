@@ -1,21 +1,27 @@
-/** Merges the problems of a snapshot that an operator restores. As in the catalog, agents that the cluster knows keep theirs. */
+/**
+ * Restores the problems when an operator restores a snapshot. A running agent knows its checks better than an old snapshot does. So, as
+ * in the catalog, the nodes of agents that the cluster knows keep their current problems, and other nodes get those of the snapshot.
+ */
 import { isFleetNodeIn } from '../fleet/state.ts';
 import type { RestoreContext } from '../table.ts';
-import { end, momentOf, type ProblemChange, put } from './lifecycle.ts';
+import { end, momentOf, put } from './lifecycle.ts';
 import { updateService } from './services.ts';
-import { newestRows, type ProblemsState, rowsOf, setIn } from './state.ts';
+import { newestRows, type ProblemChange, type ProblemsState, rowsOf, setIn } from './state.ts';
 
+/** Merges the problems of the snapshot (`saved`) into the current state. The catalog must have been restored before. */
 export function restoreProblems(
   change: ProblemChange,
   saved: ProblemsState,
   { catalogBefore, isSameLog, shiftMs }: RestoreContext,
 ): void {
   const { state, catalog } = change;
+  // Whether the node keeps its current problems. The name '' stands for whole services, which are judged again at the end.
   const isKept = (node: string) =>
     node === '' ||
     catalogBefore.node(node)?.external === false ||
     isFleetNodeIn(catalog, catalogBefore.node(node)) ||
     (state.absentNodes.has(node) && catalog.node(node) === undefined);
+  // Whether the node gets the problems of the snapshot.
   const isTaken = (node: string) =>
     !isKept(node) && (catalog.node(node) !== undefined || saved.absentNodes.has(node));
   const shifted = (clusterMs: number | null) => (clusterMs === null ? null : clusterMs + shiftMs);

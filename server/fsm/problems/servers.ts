@@ -1,11 +1,11 @@
-/** The warnings of the servers about themselves, as problems. */
+/** Presents the warnings of the servers about themselves, such as a full disk, as problems, so that they appear in the same list. */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { isLimitName, sharedLimits } from '../shared-limits.ts';
 import type { State } from '../state.ts';
 import type { ServerWarning } from '../tables/server-warnings.ts';
 import { subjectOf } from './subject.ts';
 
-/** What silences match, and what the title says. */
+/** The names under which a warning appears as if it were a check. Silences match `node` and `check`, and titles show `name`. */
 export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'node' | 'subject'>) {
   const names = {
     voter: 'Raft voter',
@@ -18,11 +18,12 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
   return { node, service: '', check: `_server_${kind}`, name };
 }
 
-/** Critical if failures are already going unnoticed. */
+/** A warning is critical if it means that notifications are not arriving, because other failures then go unnoticed. */
 export function severityOf(warning: ServerWarning): Problem['severity'] {
   return warning.kind === 'delivery' || warning.kind === 'notify' ? 'critical' : 'warning';
 }
 
+/** The problem for an open warning, with its durations up to `wallMs`. */
 export function serverProblem({ catalog }: Readonly<State>, warning: ServerWarning, wallMs: number): Problem {
   const { node, output, offset, sinceWallMs } = warning;
   const { check, name } = namesOf(warning);

@@ -1,9 +1,9 @@
-/** How many instances of each service are healthy, and how many there should be. */
+/** Counts the healthy and the expected instances of each service, for the summary that comes with the list of problems. */
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ProblemList } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../state.ts';
 
-/** Sorted by name. The service of the servers is left out. */
+/** One entry for each service, sorted by name. Instances on stopped hosts are expected. The built-in service `consul` is left out. */
 export function serviceCounts({ catalog, absentNodes }: Readonly<State>): ProblemList['services'] {
   const counts = new Map<string, ProblemList['services'][number]>();
   for (const [name, { up, down, maintenance }] of catalog.discovery.all()) {

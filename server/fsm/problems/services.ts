@@ -1,43 +1,38 @@
-/** Problems of services: no instance is in service discovery, or fewer than `min_passing`. */
+/**
+ * Keeps the problems of whole services up to date. A service is a problem if none of its instances is in service discovery, or fewer
+ * than `min_passing`. This lets a team be notified of an outage of its service instead of each failing instance.
+ */
 
 import type { CheckRow, ServiceRow } from '../../../proto/schema/catalog.ts';
-import { serfHealth, startPeriodDefaultMs, stoppingMs } from '../../../proto/schema/constants.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
-import { withKeys } from '../../../proto/with-keys.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
-import { startOf } from './checks.ts';
-import {
-  counted,
-  end,
-  fail,
-  isFailing,
-  isNodeKey,
-  isStarting,
-  momentOf,
-  type ProblemChange,
-  pause,
-  put,
-} from './lifecycle.ts';
-import { type MissingInstance, missingInstances } from './missing-instances.ts';
-import type { ProblemRow } from './state.ts';
+import { end, momentOf, pause, put } from './lifecycle.ts';
+import type { MissingInstance } from './missing-instances.ts';
+import { type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
+import { failWithStartPeriod } from './service-start-period.ts';
+import { counted, type ProblemChange, type ProblemRow } from './state.ts';
 import { subjectOf } from './subject.ts';
 
-/** Nomad registers an instance first, and its checks with further requests. */
+/** How long to wait for the checks of a new instance. Nomad registers an instance first, and its checks with further requests. */
 const checksFollowMs = 3_000;
+/** Maximum number of failing checks, and of missing nodes, that the problem of a service lists as its causes. */
 const causesMax = 100;
+/** Maximum number of causes that the output of the problem describes in words. */
 const namedCausesMax = 3;
+/** Maximum number of instances for which the problem of a service lists their nodes. */
 const nodesMax = 100;
 
-interface Instances extends ServiceInstances {
-  readonly missing: readonly MissingInstance[];
-}
-
-/** Call it after the problems of checks and nodes are up to date. */
+/**
+ * Begins, updates or ends the problem of the service with this name. Call this function after the problems of checks and nodes have been
+ * updated, because the problem of the service refers to them as its causes.
+ */
 export function updateService(change: ProblemChange, name: string): void {
   const { state } = change;
   const known = state.problems.get('')?.get(name);
   const instances = instancesOf(change, name);
   if (instances === undefined) {
+    // After a deregistration or a shutdown, an instance may come back, so the problem is only paused. A retired host will not return.
     const isRetired = change.events.some(
       ({ Kind, Node }) =>
         ['node.left', 'node.reaped', 'node.retired'].includes(Kind) && !state.absentNodes.has(Node),
@@ -48,12 +43,12 @@ export function updateService(change: ProblemChange, name: string): void {
   }
   const { up, down, missing, maintenance, minimums } = instances;
   const needed = neededOf(instances);
-  // Maintenance alone is no problem.
+  // A service is no problem if it lacks instances only because they are in maintenance.
   const isBad = up.size < needed && (down.size + missing.length > 0 || up.size + maintenance.size < needed);
   const wasBad = known?.ended === null;
   if (!isBad && !wasBad) return;
   const summary = `Instances of ${name} in service discovery: ${up.size} of ${up.size + down.size + missing.length + maintenance.size}${minimums.size > 0 ? ` (min_passing needs ${needed})` : ''}.`;
-  // Maintenance does not repair it either.
+  // Putting the failing instances into maintenance is no recovery. That only pauses the problem, in the last line below.
   const isRepaired = up.size >= needed;
   if (wasBad && isRepaired && waitForChecks(change, known, instances)) return;
   if (minimums.size > 0 && (wasBad ? isRepaired : isBad)) {
@@ -65,20 +60,11 @@ export function updateService(change: ProblemChange, name: string): void {
   else pause(change, known, 'pending', momentOf(change));
 }
 
-/** Undefined if the service has none. */
-function instancesOf({ state, catalog }: ProblemChange, name: string): Instances | undefined {
-  const registered = catalog.discovery.of(name);
-  const isFine = registered !== undefined && registered.up.size > 0 && registered.minimums.size === 0;
-  // The usual case must not read all stopped hosts.
-  const missing =
-    isFine && state.problems.get('')?.get(name)?.ended !== null ? [] : missingInstances(state, name);
-  if (registered !== undefined) return withKeys(registered, { missing });
-  if (missing.length === 0) return undefined;
-  const minimums = new Map(missing.flatMap(({ minPassing }) => minPassing ?? []).map((value) => [value, 1]));
-  return { up: new Set(), down: new Set(), maintenance: new Set(), minimums, missing };
-}
-
-/** Pauses the problem for a moment if only new instances without checks would end it. Returns whether it waits. */
+/**
+ * Prevents a false recovery. An instance is in service discovery as long as it has no checks, so each run of a crash loop looks healthy
+ * for a moment. If the service has enough instances only because of such a new instance, this function pauses the problem for 3 s.
+ * Returns true while that wait lasts.
+ */
 function waitForChecks(change: ProblemChange, known: ProblemRow, instances: Instances): boolean {
   const { state, catalog, index } = change;
   const unchecked = [...instances.up].filter(
@@ -95,28 +81,18 @@ function waitForChecks(change: ProblemChange, known: ProblemRow, instances: Inst
   return true;
 }
 
-/** `updateService` has to be called when such a row expires. */
+/** Whether `waitForChecks` has paused this problem. When the wait expires, `updateService` has to decide whether the service has recovered. */
 export function isWaitingForChecks({ subject, paused, expiresClusterMs }: ProblemRow): boolean {
   return subject.node === '' && paused === 'pending' && expiresClusterMs !== null;
 }
 
-/** If the instances disagree, the highest value counts. */
-function neededOf({ up, down, missing, minimums }: Instances): number {
-  const counts = [...minimums.keys()].map((minimum) =>
-    typeof minimum === 'number'
-      ? minimum
-      : Math.ceil((Number.parseInt(minimum, 10) * (up.size + down.size + missing.length)) / 100),
-  );
-  return Math.max(1, ...counts);
-}
-
+/** Records that the service has too few instances, with the checks and nodes that are the cause. */
 function failService(
   change: ProblemChange,
   known: ProblemRow | undefined,
   instances: Instances,
   summary: string,
 ): void {
-  const at = momentOf(change);
   const down = firstOf(instances.down);
   const blockers = [...new Set(down.flatMap(({ blockers }) => blockers))].slice(0, causesMax);
   const missingNodes = [...new Set(instances.missing.map(({ node }) => node))].slice(0, causesMax);
@@ -130,68 +106,17 @@ function failService(
     ...(first === undefined ? instances.missing[0]!.subject : serviceSubject(change, first.row)),
     nodes: nodesOf(instances, instances.missing),
   };
-  const current = known !== undefined && isFailing(known) ? counted(known, at.clusterMs) : undefined;
-  // Until the checks of a node that has returned have results, there is no cause whose start period could apply.
-  const hasReturned = causes.length === 0 && known?.ended === null && known.causes.some(isNodeKey);
-  const hasStarted = current !== undefined && !isStarting(current) && !hasReturned;
-  const isLasting = hasStarted && current.failingMs - current.earlierMs >= stoppingMs;
-  const { untilMs, periodMs } = isLasting ? { untilMs: 0, periodMs: 0 } : startPeriod(change, instances);
-  const start = untilMs > at.clusterMs ? { clusterMs: at.clusterMs, periodMs: untilMs - at.clusterMs } : null;
-  const row = fail(change, { subject, status: 'critical', output, start, causes }, at);
-  // Only progress renews the period. Instances that replace each other and never pass must not extend it for ever.
-  const upMax = Math.max(row.upMax, instances.up.size);
-  const isRenewed = hasReturned || (isStarting(row) && upMax > row.upMax);
-  const clusterMs = isRenewed ? at.clusterMs : row.start?.clusterMs;
-  if (clusterMs === undefined || hasStarted) return;
-  put(change, {
-    ...row,
-    upMax,
-    start: { clusterMs, periodMs: Math.max(0, Math.min(periodMs, untilMs - clusterMs)) },
-  });
+  failWithStartPeriod(change, known, instances, { subject, status: 'critical', output, causes });
 }
 
-/** Until which time of the cluster enough instances are starting, and the longest of their start periods. */
-function startPeriod(change: ProblemChange, instances: Instances) {
-  const { up, down, missing, maintenance } = instances;
-  const needed = neededOf(instances);
-  let periodMs = startPeriodDefaultMs;
-  const endsMs = [...down].map(({ blockers }) => {
-    let endMs = Infinity;
-    for (const check of blockers) {
-      const problem = problemOf(change, check);
-      const start =
-        problem !== undefined && isFailing(problem) ? problem.start : startOf(change, check.node, check.id);
-      periodMs = Math.max(periodMs, start?.periodMs ?? 0);
-      endMs = Math.min(endMs, start === null ? -Infinity : start.clusterMs + start.periodMs);
-    }
-    return endMs;
-  });
-  endsMs.push(...missing.map(() => -Infinity));
-  // A deployment may be about to register the instances that are lacking.
-  const lacking = Math.max(0, needed - up.size - endsMs.length - maintenance.size);
-  const awaited = needed - up.size - lacking;
-  const untilMs =
-    endsMs.length === 0
-      ? change.state.clusterMs + periodMs
-      : (endsMs.sort((a, b) => b - a)[Math.min(awaited, endsMs.length) - 1] ?? -Infinity);
-  return { untilMs, periodMs };
-}
-
-function problemOf(
-  { state }: ProblemChange,
-  { node, id }: Pick<CheckRow, 'node' | 'id'>,
-): ProblemRow | undefined {
-  const row = state.problems.get(node)?.get(id === serfHealth ? '' : id);
-  return row?.ended === null ? row : undefined;
-}
-
+/** One sentence about a check that keeps an instance out of service discovery. */
 function causeText({ node, id, name, status, serviceId }: CheckRow): string {
   if (id === serfHealth) return `The node ${node} has failed.`;
   const text = `The check "${name || id}" on ${node} ${status === 'pending' ? 'has no result yet' : `is ${status}`}.`;
   return serviceId === '' ? `${text} If it should only notify, give it affects_discovery: false.` : text;
 }
 
-/** See `ProblemSubject.nodes`. */
+/** The sorted names of the nodes on which a service has instances, for routes that exclude nodes. Empty with more than 100 instances. */
 export function nodesOf(
   { up, down, maintenance }: ServiceInstances,
   missing: readonly MissingInstance[],
@@ -201,7 +126,10 @@ export function nodesOf(
   return [...new Set([...rows, ...missing].map(({ node }) => node))].sort();
 }
 
-/** With the tags, metadata and check labels of one instance, so that the routes of its team match. */
+/**
+ * Describes a whole service for routes and silences. A service has no tags, metadata or labels of its own, so this function takes them
+ * from the given instance. A route that selects the instances of a team then also selects the service.
+ */
 export function serviceSubject(
   { catalog }: Pick<ProblemChange, 'catalog'>,
   { node, id, name, tags, meta }: ServiceRow,
@@ -221,7 +149,10 @@ export function serviceSubject(
   };
 }
 
-/** The first `causesMax` in order. Sorting thousands at each change of an outage would take too long. */
+/**
+ * The first 100 instances, sorted by node and id, so that all servers choose the same causes. The list is cut back whenever it reaches
+ * 200 entries, because sorting thousands of instances at every change during a large outage would be too slow.
+ */
 function firstOf(instances: Iterable<Instance>): Instance[] {
   let first: Instance[] = [];
   let last: Instance | undefined;

@@ -1,10 +1,15 @@
-/** What the servers remember about problems, beyond the catalog. Names with `Elapsed` are times of the cluster. */
+/**
+ * The data that the servers keep about problems. A problem is one period in which a check, a node or a whole service is failing. The
+ * catalog only has the current status; a problem adds since when, for how long and why, which is what notifications need.
+ */
 import { z } from 'zod';
+import type { Change } from '../change.ts';
 import { count } from '../table.ts';
 
 const texts = z.record(z.string(), z.string());
 const names = z.array(z.string()).readonly();
 
+/** What a problem is about. `ProblemSubject` in `proto/schema/rpc/problems.ts` explains the fields. */
 const subject = z.object({
   node: z.string(),
   service: z.string(),
@@ -18,7 +23,16 @@ const subject = z.object({
   nodes: names.optional(),
 });
 
-/** `Problem` explains the fields that it has too. */
+/** The time in which a failure is not notified, because the check or service is still starting. See `start-period.ts`. */
+const startPeriod = z.object({
+  /** When the period began. After a restart this time is moved forward, so that the break does not use up the period. */
+  clusterMs: z.number(),
+  /** The length of the period. */
+  periodMs: z.number(),
+});
+export type StartPeriod = Readonly<z.infer<typeof startPeriod>>;
+
+/** One stored problem. `Problem` in `proto/schema/rpc/problems.ts` explains the fields that have no comment here. */
 export const problemRow = z.object({
   subject,
   key: z.string(),
@@ -32,54 +46,82 @@ export const problemRow = z.object({
   failingMs: z.number(),
   criticalMs: z.number(),
   earlierMs: z.number(),
-  /** The two durations are counted up to here. If the problem is paused or has ended, it last failed then. */
+  /**
+   * The time up to which `failingMs` and `criticalMs` have been counted; `counted` adds the time since then. For a problem that is paused
+   * or has ended, this is the last moment at which the subject was failing.
+   */
   countedClusterMs: z.number(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
-  start: z.object({ clusterMs: z.number(), periodMs: z.number() }).nullable(),
-  /** How often a restart has renewed or continued the start period. */
+  /** The start period in which the problem began, or null if there was none. */
+  start: startPeriod.nullable(),
+  /** How often the check was restarted in its start period without having passed. Too many restarts end the period. */
   restarts: count,
-  /** Of a service: the most instances that were in discovery during the start period. */
+  /** The highest number of instances that were in service discovery during the start period. Only problems of services use it. */
   upMax: count,
   isMarked: z.boolean(),
   causes: names,
   ended: z.object({ atWallMs: z.number(), status: z.string(), output: z.string() }).nullable(),
-  /** When a paused problem ends, or an ended one can be deleted. */
+  /** When a paused problem will end, or when an ended problem may be deleted. Null if the problem has no such deadline. */
   expiresClusterMs: z.number().nullable(),
 });
 export type ProblemRow = Readonly<z.infer<typeof problemRow>>;
 
+/**
+ * A node that is expected back: its agent was shut down, or the node failed and was reaped after `reconnect_timeout`. The catalog no
+ * longer has the services and checks of such a node, so this record keeps what is needed to report the node and its services.
+ */
 export const absentNode = z.object({
   subject,
-  /** Null if the node is a problem already. */
+  /** When the node will be reported as missing. Null if the node has been reported as missing or failed already. */
   missingClusterMs: z.number().nullable(),
+  /** The `missing_after` of the node's agent. */
   missingAfterMs: z.number(),
-  /** Its agent has written a journal, which those of Consul and Serf do not. */
+  /** Whether the node ran a rollcall agent, which sends its changes as a journal. The agents of Consul and Serf send none. */
   hadJournal: z.boolean().optional(),
-  /** The service name of each instance that it had. */
+  /** The service name of each instance that ran on the node. A name occurs twice if the node had two instances of that service. */
   services: names,
-  /** Those that were not in maintenance. `subject` is that of the whole service. */
+  /** The instances that count as failed once the node is missing: all that were not in maintenance. `subject` describes the whole service. */
   instances: z.array(
     z.object({ node: z.string(), subject, minPassing: z.union([z.number(), z.string()]).nullable() }),
   ),
-  /** The ids and reasons of the maintenance checks that it had. */
+  /** The maintenance that was enabled when the node stopped: the reason, by the id of the maintenance check. */
   maintenance: texts,
 });
 export type AbsentNode = Readonly<z.infer<typeof absentNode>>;
 
-/** By node name, then by another key. */
+/** A map with two levels: first the node name, then another key such as a check id. */
 export type ByNode<Value> = Map<string, Map<string, Value>>;
 
 export interface ProblemsState {
-  /** The newest problem of each check id; '' is the node itself. The node '' has those of services, by name. */
+  /**
+   * The newest problem of each subject, whether open or ended. The problem of a check is stored under its node and check id, the problem
+   * of a node under the node and '', and the problem of a whole service under '' and the service name.
+   */
   problems: ByNode<ProblemRow>;
-  /** Ended problems that a newer one has replaced, by id. Notifications may not have seen them yet. */
+  /** Ended problems whose subject has a newer problem, by problem id. They are kept because the leader may still have to notify them. */
   earlierProblems: Map<string, ProblemRow>;
-  /** Checks that have not passed since their registration or the start of their agent, with that time of the cluster. */
+  /** The cluster time at which each check was registered or its agent started. The entry is deleted when the check passes. */
   checkStarts: ByNode<number>;
-  /** Nodes that have left or were reaped, and are expected back. Oldest first. */
+  /** The nodes that are expected back, by name, in the order in which they stopped. */
   absentNodes: Map<string, AbsentNode>;
-  /** Nodes that run `rollcall leave`: they are retired if they leave before this time of the cluster. */
+  /** The nodes on which `rollcall leave` is running, each with a deadline in cluster time. A node that leaves by then is not expected back. */
   retiringNodes: Map<string, number>;
+}
+
+/** The Raft command that is being applied, with access to the problems. */
+export type ProblemChange = Change<ProblemsState>;
+
+/** Whether the subject is failing right now: the problem has not ended and is not paused. */
+export function isFailing(row: ProblemRow): boolean {
+  return row.ended === null && row.paused === '';
+}
+
+/** Returns the row with `failingMs` and `criticalMs` counted up to the given time. Stored rows are only updated when something happens. */
+export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
+  const addedMs = clusterMs - row.countedClusterMs;
+  if (!isFailing(row) || addedMs <= 0) return row;
+  const criticalMs = row.criticalMs + (row.status === 'warning' ? 0 : addedMs);
+  return { ...row, failingMs: row.failingMs + addedMs, criticalMs, countedClusterMs: clusterMs };
 }
 
 export function setIn<Value>(map: ByNode<Value>, node: string, key: string, value: Value): void {
@@ -91,22 +133,24 @@ export function deleteIn<Value>(map: ByNode<Value>, node: string, key: string): 
   if (inner?.delete(key) && inner.size === 0) map.delete(node);
 }
 
+/** The newest problems of a node and its checks. For the node name '', the newest problems of whole services. */
 export function rowsOf({ problems }: ProblemsState, node: string): ProblemRow[] {
   return [...(problems.get(node)?.values() ?? [])];
 }
 
+/** The newest problem of every subject. */
 export function newestRows({ problems }: ProblemsState): ProblemRow[] {
   const all: ProblemRow[] = [];
   for (const rows of problems.values()) for (const row of rows.values()) all.push(row);
   return all;
 }
 
-/** Also those that a newer problem has replaced. */
+/** Every stored problem, including ended problems whose subject has a newer problem. */
 export function allRows(state: ProblemsState): ProblemRow[] {
   return [...state.earlierProblems.values()].concat(newestRows(state));
 }
 
-/** Where `problems` has the row of a subject. */
+/** The two keys under which `ProblemsState.problems` stores the problem of this subject. */
 export function placeOf({ node, check, serviceName }: ProblemRow['subject']): [node: string, key: string] {
   return [node, node === '' ? serviceName : check];
 }

@@ -1,4 +1,7 @@
-/** The problems of checks, nodes and services. Their rules are in `server/fsm/problems/`. */
+/**
+ * Connects problems to the state machine: what a snapshot contains, which Raft commands exist, and which code runs after other commands.
+ * Start with `state.ts` for the data and `lifecycle.ts` for the states of a problem. `checks.ts`, `nodes.ts` and `services.ts` have the rules.
+ */
 import { z } from 'zod';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
 import type { Change } from '../change.ts';
@@ -65,7 +68,7 @@ export const problemsTable = defineTable({
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
     else if (Kind.startsWith('node.')) onNodeEvent(change, event);
-    // These functions mark the table themselves.
+    // Returning true would raise the index of this table. The functions above do that themselves when they change a problem.
     return false;
   },
   onCatalogChange(change, { nodes, services }) {
@@ -74,10 +77,18 @@ export const problemsTable = defineTable({
   },
 });
 
-/** A leave can be refused. A shutdown long after that must not retire the node. */
+/**
+ * How long the announcement of `rollcall leave` is valid. The leave itself can still be refused. Without a limit, an ordinary reboot
+ * weeks later would then retire the node.
+ */
 const retiringMs = 120_000;
 
-/** `isLeaving`: the agent is about to leave. Without it, a node that is alive is not changed, unless `evenIfAlive` revokes it. */
+/**
+ * Applies the command `node.retire`. A failed or stopped node is no longer expected back, and an enrolled node loses its credentials.
+ *
+ * A node that is alive is only affected with one of two options. `isLeaving` announces `rollcall leave`, so the node is retired when it
+ * leaves. `evenIfAlive` revokes an enrolled node and retires it at once; for a running server the command is rejected with `QUORUM`.
+ */
 export function applyRetire(
   change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
   { node, isLeaving, evenIfAlive }: { node: string; isLeaving: boolean; evenIfAlive?: boolean },
@@ -91,7 +102,7 @@ export function applyRetire(
     );
   }
   const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
-  // Nobody can update the checks of a revoked node, so its services must not stay in discovery.
+  // The agent of a revoked node can no longer report its checks, so its services must not stay in service discovery.
   if (row?.state === 'failed' || (isRevoked && row?.state === 'alive')) {
     applyNodeLeft(change, { kind: 'node.left', v: 1, node, life: row.life, cause: 'operator' });
     change.markChanged('catalog');

@@ -96,3 +96,39 @@ test('the removal of a built-in check is a recovery', () => {
   cluster.send('web', { kind: 'check.remove', check: '_agent_disk' });
   expect(cluster.list()).toMatchObject([{ ended: { status: 'passing', output: '' } }]);
 });
+
+test('the deployment that repairs a crash loop two minutes later has a whole start period', () => {
+  const cluster = new ProblemsHarness();
+  for (let round = 0; round < 6; round++) {
+    cluster.register('web', `a${round}`, 'critical');
+    cluster.wait(15);
+    cluster.deregister('web', `a${round}`);
+  }
+  expect(cluster.open().map(({ isStarting }) => isStarting)).toEqual([false, false]);
+  cluster.wait(120);
+  cluster.register('web', 'repaired', 'critical');
+  cluster.wait(55);
+  expect(cluster.open().map(({ isStarting }) => isStarting)).toEqual([true, true]);
+});
+
+test('instances on one node do not use up the start periods of each other', () => {
+  const cluster = new ProblemsHarness();
+  for (const id of ['a', 'b', 'c']) cluster.register('web', id, 'critical');
+  cluster.wait(5);
+  for (const id of ['a', 'b', 'c']) cluster.deregister('web', id);
+  for (const id of ['d', 'e', 'f']) cluster.register('web', id, 'critical');
+  cluster.wait(50);
+  expect(cluster.open('check')).toHaveLength(3);
+  expect(cluster.lasting()).toEqual([]);
+});
+
+test('an instance that passes does not extend the start period of a broken instance on the same node', () => {
+  const cluster = new ProblemsHarness();
+  cluster.register('web', 'broken', 'critical');
+  cluster.wait(40);
+  cluster.register('web', 'healthy', 'critical');
+  cluster.wait(5);
+  cluster.set('web', 'healthy', 'passing');
+  cluster.wait(15);
+  expect(cluster.lasting()).toMatchObject([{ check: 'broken' }]);
+});

@@ -1,0 +1,47 @@
+/** Which instances a service has, how many of them have to be in service discovery, and which problems keep the others out. */
+import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
+import type { ServiceInstances } from '../../catalog/discovery.ts';
+import { type MissingInstance, missingInstances } from './missing-instances.ts';
+import type { ProblemChange, ProblemRow } from './state.ts';
+
+/** The instances of a service in the catalog, and the instances on missing hosts, which the catalog no longer has. */
+export interface Instances extends ServiceInstances {
+  readonly missing: readonly MissingInstance[];
+}
+
+/** Returns undefined if the service has no instances. `missing` is left empty for a service that is healthy anyway. */
+export function instancesOf({ state, catalog }: ProblemChange, name: string): Instances | undefined {
+  const registered = catalog.discovery.of(name);
+  const isFine = registered !== undefined && registered.up.size > 0 && registered.minimums.size === 0;
+  // Finding missing instances reads all stopped hosts. That is too slow for the usual case: a healthy service without `min_passing`.
+  const missing =
+    isFine && state.problems.get('')?.get(name)?.ended !== null ? [] : missingInstances(state, name);
+  if (registered !== undefined) return withKeys(registered, { missing });
+  if (missing.length === 0) return undefined;
+  const minimums = new Map(missing.flatMap(({ minPassing }) => minPassing ?? []).map((value) => [value, 1]));
+  return { up: new Set(), down: new Set(), maintenance: new Set(), minimums, missing };
+}
+
+/**
+ * How many instances have to be in service discovery: `min_passing`, and at least one. If the instances have different values, the
+ * highest applies. A percentage leaves out instances in maintenance and is rounded up, so 50% of three instances is two.
+ */
+export function neededOf({ up, down, missing, minimums }: Instances): number {
+  const counts = [...minimums.keys()].map((minimum) =>
+    typeof minimum === 'number'
+      ? minimum
+      : Math.ceil((Number.parseInt(minimum, 10) * (up.size + down.size + missing.length)) / 100),
+  );
+  return Math.max(1, ...counts);
+}
+
+/** The open problem of a check, or undefined. For the check `serfHealth`, this is the problem of the node. */
+export function problemOf(
+  { state }: ProblemChange,
+  { node, id }: Pick<CheckRow, 'node' | 'id'>,
+): ProblemRow | undefined {
+  const row = state.problems.get(node)?.get(id === serfHealth ? '' : id);
+  return row?.ended === null ? row : undefined;
+}
