@@ -1,13 +1,10 @@
-/** Summarizes in one sentence why a node was declared failed, for the output of its problem. `rollcall why NODE` shows the details. */
+/** The evidence of a `node.failed` event in one sentence. `rollcall why NODE` shows all of it. */
 
 import { evidenceReason } from '../../../proto/text/evidence-reason.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 
-/**
- * `evidence` is the field `Evidence` of a `node.failed` event, which `agent/gossip/detector/explain-failure.ts` creates. Returns '' if
- * the format is unknown, as it may be when an older or newer agent detected the failure.
- */
+/** '' for evidence in another format, of an older or newer agent. `agent/gossip/detector/explain-failure.ts` creates it. */
 export function evidenceSentence(evidence: unknown): string {
   if (!isRecord(evidence) || !isRecord(evidence.lastProbe)) return evidenceReason(evidence) ?? '';
   const { declaredBy, lastProbe, confirmations, reason } = evidence;
@@ -16,7 +13,7 @@ export function evidenceSentence(evidence: unknown): string {
   if (reason === 'refused') {
     return `The agent has stopped: ${address} refuses connections (seen by ${declaredBy}).`;
   }
-  // Helpers are the agents that were asked to ping the node indirectly. A helper that did not reply has confirmed nothing.
+  // A helper that did not reply knows nothing about the node.
   const witnesses = new Set([
     ...recordsIn(confirmations).flatMap(({ from }) => (typeof from === 'string' ? [from] : [])),
     ...recordsIn(helpers).flatMap(({ name, result }) =>
