@@ -6,8 +6,8 @@ const bugs: readonly Mutant[] = [
     name: 'first-route-kept',
     bug: 'a warning that becomes critical keeps the route of the warning',
     file: 'server/notify/reconcile/due.ts',
-    from: '  const target = pass.target(problem, receiver, severity);',
-    to: "  const target = (problem.failingMs > problem.criticalMs && pass.target(problem, receiver, 'warning')) || pass.target(problem, receiver, severity);",
+    from: '  const recipient = pass.recipient(problem, receiver, severity);',
+    to: "  const recipient = (problem.failingMs > problem.criticalMs && pass.recipient(problem, receiver, 'warning')) || pass.recipient(problem, receiver, severity);",
   },
   {
     name: 'acknowledgement-outlives-warning',
