@@ -20,6 +20,7 @@ import { MemoryDisk } from '../host/memory-disk.ts';
 import { makeDataDirPrivate } from '../host/private-data-dir.ts';
 import { startHttp } from '../http/server.ts';
 import type { AgentHost } from '../start/context.ts';
+import { takePreviousKill } from './previous-kill.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
 /** Data directory in the memory disk of `--dev`. */
@@ -55,6 +56,7 @@ export async function openHost(
     disk,
     network,
     checkHost,
+    previousKill: await takePreviousKill(),
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),
     startGossip,
     startHttp,

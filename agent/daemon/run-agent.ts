@@ -50,7 +50,9 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
       if (isExpected(end, 'NODE_ID_IN_USE')) await takeNewNodeId(folder, config, end, logger);
       else if (end instanceof Error) throw new Exit(exitFailed, oneLine(end));
       else run = { ...run, config: end };
-      end = await runOnce({ ...run, host: { ...run.host, checkHost: openCheckHost(folder, logger) } });
+      // The previous run is now the one in this process, and no signal has killed that run.
+      const host = { ...run.host, checkHost: openCheckHost(folder, logger), previousKill: null };
+      end = await runOnce({ ...run, host });
     }
   } catch (error) {
     throw isUserError(error) ? new Exit(exitFailed, oneLine(error)) : error;

@@ -4,6 +4,7 @@ import type { CheckHost } from '../../checks/types/index.ts';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { StreamNetwork } from '../../proto/rpc/client.ts';
+import type { ProcessKill } from '../../proto/schema/absence.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
@@ -25,6 +26,8 @@ export interface AgentHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly disk: Disk;
+  /** The signal that ended the previous process of this agent. Null or missing if no signal ended it, or if that is not known. */
+  readonly previousKill?: ProcessKill | null;
   /** What check types need of the host. */
   readonly checkHost: Omit<CheckHost, 'aliases' | 'leaderClock'>;
   readonly network: StreamNetwork;

@@ -1,0 +1,39 @@
+/**
+ * Why a host was gone. The agent of the host works this out from the record of its own runs, and the leader writes it into the
+ * `Evidence` of `node.recovered`, and of `node.joined` for a known host. This file does not import zod, so client agents may load it.
+ */
+
+export const absenceReasons = [
+  /** The host has booted, and the agent had not stopped in order: a power cut or a kernel crash. */
+  'host_crashed',
+  /** The host has booted after an orderly stop of the agent. */
+  'host_rebooted',
+  /** The host has not booted, and the agent had not stopped in order. */
+  'agent_killed',
+  /** The host has not booted, and the agent had stopped in order. */
+  'agent_restarted',
+  /** The process of the agent existed, but did not run. */
+  'paused',
+  /** The agent ran all the time, so the network was at fault. A paused virtual machine looks the same. */
+  'unreachable',
+] as const;
+export type AbsenceReason = (typeof absenceReasons)[number];
+
+/** The `Evidence` of a host that returns. A key is missing when its value is not known for sure. */
+export interface AbsenceEvidence {
+  Absence?: AbsenceReason;
+  /** How long the host was really gone, in milliseconds. The time between the two events is often shorter. */
+  AbsentMs?: number;
+  /** The signal that ended the process, such as `SIGKILL`. Only with `agent_killed`. */
+  Signal?: string;
+  /** True if the process was killed because memory ran out. Only with `agent_killed`. */
+  OutOfMemory?: boolean;
+}
+
+/** What the service manager knows about a process of the agent that was killed. */
+export interface ProcessKill {
+  /** The name of the signal, such as `SIGKILL`. */
+  readonly signal: string;
+  /** True if the kernel or systemd-oomd sent the signal because memory ran out. */
+  readonly outOfMemory: boolean;
+}
