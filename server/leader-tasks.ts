@@ -131,10 +131,10 @@ export class LeaderTasks {
     this.#livenessContext = {
       ...leader,
       name: options.name,
-      startedMs: options.clock.nowMs(),
       hasAccessControl: Boolean(limits.acl),
       limits: limits.liveness ?? {},
-      uptime: (node) => options.localRpc.call('agent.uptime', { node }),
+      isElectionLogged: () => fsm.state.electedTerm === this.#leading?.term,
+      runHistory: (node, nodeId) => options.localRpc.call('agent.runHistory', { node, nodeId }),
       voters: () => leader.membership().voters,
       probe: (server, params, timeoutMs) =>
         (server === options.id ? options.localRpc : options.rpc(server)).call('liveness.probe', params, {

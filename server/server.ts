@@ -34,7 +34,6 @@ import type { Applied, Fsm } from './fsm/fsm.ts';
 import { type GossipView, memberWithId } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import { LeaderTasks, type LeaderTasksLimits } from './leader-tasks.ts';
-import { LeaderPeriods } from './liveness/leader-periods.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
 import { makeHandlers } from './rpc/dispatch.ts';
@@ -110,7 +109,6 @@ export class Server {
   readonly #transport: ServerTransport;
   readonly #bootstrap: Bootstrap;
   readonly #handlers: RpcHandlers;
-  readonly #leaderPeriods: LeaderPeriods;
   readonly #skipped: SkippedEntries;
   readonly #stopping = new AbortController();
   readonly #onCluster = new Set<(consensus: Consensus) => void>();
@@ -133,13 +131,11 @@ export class Server {
     const consensus = () => (this.#hasFailedEntry ? null : this.#consensus);
     this.#skipped = new SkippedEntries(ports.folder);
     const leader = new ForwardToLeader({ id: this.id, clock, consensus, rpc }, config.holdMs);
-    this.#leaderPeriods = new LeaderPeriods(clock);
     this.#handlers = makeHandlers({
       id: this.id,
       name: config.name,
       gossip: ports.gossip,
       datacenter: config.datacenter,
-      leaderPeriods: this.#leaderPeriods,
       clock,
       random: ports.random,
       authority: ports.authority ?? null,
@@ -229,10 +225,6 @@ export class Server {
     });
     this.#followAddresses();
     this.#bootstrap.start();
-    void this.#leaderPeriods.run(
-      () => Boolean(this.#consensus?.raftNode.softState.leader),
-      this.#stopping.signal,
-    );
   }
 
   /** Calls back once, when this server belongs to a cluster. */

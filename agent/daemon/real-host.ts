@@ -1,6 +1,7 @@
 /** Clock, randomness, disk, network and check types of this host. With `--dev` the disk is in memory. */
 
 import { createHash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { realCheckHost } from '../../checks/host/real-check-host.ts';
 import { isExpected } from '../../proto/errors.ts';
@@ -56,6 +57,8 @@ export async function openHost(
     disk,
     network,
     checkHost,
+    ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
+    bootId: await readBootId(),
     previousKill: await takePreviousKill(),
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),
     startGossip,
@@ -65,6 +68,11 @@ export async function openHost(
     defer: setImmediate,
   };
   return { host, folder };
+}
+
+async function readBootId(): Promise<string | null> {
+  const text = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => '');
+  return text.trim() || null;
 }
 
 /** What checks need to run programs and connect. Depends on the node id, so a new one is made when that changes. */

@@ -91,7 +91,6 @@ function reportIn(value: unknown, name: string, from: string): Observation[] {
       incarnation,
       state,
       fromAgoMs: agoMs,
-      untilAgoMs: null,
       observer: from,
       evidence: null,
     },

@@ -64,12 +64,9 @@ export class LocalRuntime {
   readonly journal: Journal;
   readonly state: LocalState;
   readonly services: LocalServices;
-  /** When an earlier run last saved its state, in Unix milliseconds; 0 if none did. */
-  readonly lastRanMs: number;
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
   readonly #states: StoredValue<readonly SavedCheck[]>;
-  readonly #savedMs: StoredValue<number>;
   readonly #refused: StoredValue<readonly unknown[]>;
   readonly #logger: Logger;
   readonly #stopping = new AbortController();
@@ -83,8 +80,6 @@ export class LocalRuntime {
     this.journal = journal;
     this.#clock = clock;
     this.#rows = rows;
-    this.#savedMs = store.value('saved-at');
-    this.lastRanMs = this.#savedMs.read() ?? rows.read()?.savedMs ?? 0;
     this.#logger = logger;
     this.#refused = store.value('refused-records');
     this.#states = store.value<readonly SavedCheck[]>('checks');
@@ -207,14 +202,8 @@ export class LocalRuntime {
     await this.store.close();
   }
 
-  /** Stores that the agent runs now; the next start has it as `lastRanMs`. */
-  saveTime(): void {
-    this.#savedMs.write(this.#clock.wallMs());
-  }
-
   #save(): void {
     const { id: journalId, lastRevision: revision } = this.journal;
-    this.saveTime();
     // Each change of the rows is a record of the journal.
     const version = `${journalId} ${revision} ${this.#keepsResults}`;
     if (version !== this.#rowsVersion) {

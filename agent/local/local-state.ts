@@ -25,8 +25,6 @@ export interface PersistedRows {
   /** The newest journal record that they contain. Default: none. */
   readonly journalId?: string;
   readonly revision?: number;
-  /** Unix milliseconds; only in the files of older versions. */
-  readonly savedMs?: number;
 }
 
 export type StatusCause = 'check' | 'ttl' | 'stale' | 'operator';

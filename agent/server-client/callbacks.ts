@@ -7,31 +7,29 @@ import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/remote-work.ts';
 import type { NodeIdCheck } from './node-id-check.ts';
-import type { Uptime } from './uptime.ts';
+import type { RunHistory } from './run-history.ts';
 
 /** Limit for all outputs in a response. For the checks that are left out, the server uses the output in the catalog. */
 const outputBytesMax = 1_048_576;
 
 interface CallbackPorts {
   token(): string | undefined;
-  readonly uptime: Pick<Uptime, 'report'>;
-  /** A server has not reached this agent on its gossip port. */
-  onPing(): void;
   /** Null until gossip has started. */
-  gossip(): Pick<GossipMembership, 'ring' | 'changeKeyring'> | null;
+  runHistory(): Pick<RunHistory, 'report'> | null;
+  /** Null until gossip has started. */
+  gossip(): Pick<GossipMembership, 'ring' | 'changeKeyring' | 'stats'> | null;
 }
 
 export function makeAgentRpcHandlers(
   node: string,
   local: Pick<LocalServices, 'checks' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
   nodeId: Pick<NodeIdCheck, 'answer'>,
-  { token, uptime, onPing, gossip }: CallbackPorts,
+  { token, runHistory, gossip }: CallbackPorts,
 ): Handlers {
   return {
     calls: {
       'agent.ping': async (params, peer) => {
         checkRequest(node, params.node, peer);
-        onPing();
         return {};
       },
       'agent.output': async (params, peer) => {
@@ -42,9 +40,13 @@ export function makeAgentRpcHandlers(
         checkRequest(node, params.node, peer);
         return { values: local.values.of(params.check) };
       },
-      'agent.uptime': async (params, peer) => {
+      'agent.runHistory': async (params, peer) => {
         checkRequest(node, params.node, peer);
-        return uptime.report();
+        const history = runHistory();
+        if (history === null) throw new ExpectedError('BUSY', 'this agent is still starting');
+        // The gossip thread answers this call after its earlier messages, so a pause that has just ended is in the report.
+        await gossip()?.stats();
+        return history.report();
       },
       'agent.run': async (params, peer) => {
         checkRequest(node, params.node, peer);

@@ -1,13 +1,13 @@
 /**
- * Tells the leader what this agent observes about other nodes, since the leader's own gossip may miss it. A failure is reported by
- * every server and by the agent that declared it, a leave by every server. They report it again when the node has returned, because
- * an absence without a leader is missing in the event log. So do a few other agents, because those may have ended by then.
- * Reports are kept until a leader has accepted them.
+ * Tells the leader which nodes are gone, because the leader's own gossip may miss a failure or a leave. Every server reports each failure
+ * and each leave, and a client agent reports only the failures that it has declared itself. A report is repeated until a leader
+ * accepts the report or the node returns. An absence that has ended is reported by the returning agent (`run-history.ts`).
  */
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { Observation, Rpc } from '../../proto/rpc.ts';
 import type { Member, MembershipChange } from '../gossip/membership.ts';
+import type { SeenLeave, SeenLeaves } from './seen-leaves.ts';
 
 export interface ObservationReporterOptions {
   readonly clock: Clock;
@@ -15,30 +15,26 @@ export interface ObservationReporterOptions {
   /** Name of this agent. */
   readonly node: string;
   readonly isServer: boolean;
-  /** Whether this client agent remembers an absence that it has not declared. Asked for each one. Default: false. */
-  isWitness?(): boolean;
+  /** Keeps the leaves that a server has seen across a restart of that server. Null on a client agent. */
+  readonly leaves: Pick<SeenLeaves, 'load' | 'add' | 'remove'> | null;
 }
 
-interface Seen extends Omit<Observation, 'fromAgoMs' | 'untilAgoMs'> {
-  /** Monotonic milliseconds. */
+interface Seen extends Omit<Observation, 'fromAgoMs'> {
   readonly fromMs: number;
-  readonly untilMs: number | null;
 }
 
-/** Of lasting absences, and of unsent observations; the oldest are dropped first. */
+/** With more unsent observations, the oldest is dropped. */
 const keptMax = 1_000;
 const perCall = 100;
-/** After a pause, this agent reads the start and the end of an old absence together. Its times are unknown, so it is not reported. */
-const absenceMsMin = 100;
-/** Also the delay of a return, so that the other servers have noticed it when the leader asks them. */
 const retryMsMin = 2_000;
 const retryMsMax = 15_000;
+/** How long a leave stays on disk after a leader has accepted the report. That leader may crash before it has logged the leave. */
+const loggedMs = 30_000;
 
 export class ObservationReporter {
   readonly #options: ObservationReporterOptions;
-  /** Members that are absent now, by name. */
-  readonly #absent = new Map<string, Seen>();
-  readonly #unsent = new Set<Seen>();
+  /** By node name, oldest first. */
+  readonly #unsent = new Map<string, Seen>();
   #retryMs = retryMsMin;
   #timer: Timer | null = null;
   #isSending = false;
@@ -46,33 +42,30 @@ export class ObservationReporter {
 
   constructor(options: ObservationReporterOptions) {
     this.#options = options;
+    void options.leaves?.load().then((leaves) => {
+      for (const leave of leaves) this.#repeat(leave);
+    });
   }
 
   receive({ kind, member, evidence }: MembershipChange): void {
-    const absence = this.#absent.get(member.name);
-    // An operator may declare a failed node as left: it is still the same absence.
-    if (kind === 'updated' || (kind === 'left' && absence !== undefined)) return;
-    this.#absent.delete(member.name);
-    if (absence !== undefined) this.#unsent.delete(absence);
-    if (kind === 'failed' || kind === 'left') {
-      const reportsNow = evidence !== null || this.#options.isServer;
-      if (!reportsNow && !this.#options.isWitness?.()) return;
-      const seen = { ...this.#seen(member, kind), evidence };
-      this.#absent.set(member.name, seen);
-      dropOldest(this.#absent);
-      if (reportsNow) this.#queue(seen, 0);
-    } else if (kind !== 'reaped' && absence?.nodeId === (member.tags.id ?? '')) {
-      const untilMs = this.#options.clock.nowMs();
-      if (untilMs - absence.fromMs >= absenceMsMin) this.#queue({ ...absence, untilMs }, this.#retryMs);
-    }
+    const { clock, isServer, leaves } = this.#options;
+    const { name: node, incarnation } = member;
+    // An operator may declare a failed node as left. The leader must still get the failure.
+    if (kind === 'updated' || (kind === 'left' && this.#unsent.has(node))) return;
+    this.#unsent.delete(node);
+    leaves?.remove(node);
+    if ((kind !== 'failed' && kind !== 'left') || (evidence === null && !isServer)) return;
+    const seen = { ...this.#seen(member, kind), evidence };
+    if (kind === 'left') leaves?.add({ node, nodeId: seen.nodeId, incarnation, leftWallMs: clock.wallMs() });
+    this.#queue(seen);
   }
 
-  /** This agent leaves. Where the gossip port is blocked, the stop would look like a failure. */
+  /** Reports that this agent leaves. Without this report, a stop would look like a failure where the gossip port is blocked. */
   reportLeave(self: Member): void {
-    this.#queue(this.#seen(self, 'left'), 0);
+    this.#queue(this.#seen(self, 'left'));
   }
 
-  /** A direct ping failed. Gossip repeats it, so this report is not kept. */
+  /** Reports that a direct ping has failed. Gossip repeats the ping, so a report that gets lost is not sent again. */
   receiveUnreachable(member: Member): void {
     this.#call([this.#seen(member, 'unreachable')]).catch((error: unknown) => {
       if (!isExpected(error)) throw error;
@@ -93,16 +86,32 @@ export class ObservationReporter {
       incarnation,
       state,
       fromMs: clock.nowMs(),
-      untilMs: null,
       observer,
       evidence: null,
     };
   }
 
-  #queue(seen: Seen, delayMs: number): void {
-    this.#unsent.add(seen);
-    dropOldest(this.#unsent);
-    if (delayMs === 0 || this.#timer === null) this.#sendIn(delayMs);
+  /** Reports a leave that this server saw before its restart. */
+  #repeat({ leftWallMs, ...leave }: SeenLeave): void {
+    const { clock, node: observer } = this.#options;
+    const fromMs = clock.nowMs() - Math.max(0, clock.wallMs() - leftWallMs);
+    this.#queue({ ...leave, state: 'left', fromMs, observer, evidence: null });
+  }
+
+  #queue(seen: Seen): void {
+    this.#unsent.set(seen.node, seen);
+    const [oldest] = this.#unsent.keys();
+    if (this.#unsent.size > keptMax) this.#unsent.delete(oldest!);
+    this.#sendIn(0);
+  }
+
+  #noteAccepted(seen: Seen): void {
+    const { clock, leaves } = this.#options;
+    if (this.#unsent.get(seen.node) === seen) this.#unsent.delete(seen.node);
+    if (seen.state !== 'left' || leaves === null) return;
+    clock.after(loggedMs, () => {
+      if (!this.#stopped) leaves.remove(seen.node, seen.incarnation);
+    });
   }
 
   #sendIn(delayMs: number): void {
@@ -116,11 +125,11 @@ export class ObservationReporter {
     this.#isSending = true;
     try {
       while (this.#unsent.size > 0 && !this.#stopped) {
-        // A call may wait for a leader for seconds, and the ages in it would then be too small.
+        // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another call waits first.
         await this.#options.rpc.call('leader.time', {});
-        const batch = [...this.#unsent].slice(0, perCall);
+        const batch = [...this.#unsent.values()].slice(0, perCall);
         await this.#call(batch);
-        for (const seen of batch) this.#unsent.delete(seen);
+        for (const seen of batch) this.#noteAccepted(seen);
       }
       this.#retryMs = retryMsMin;
     } catch (error) {
@@ -134,16 +143,10 @@ export class ObservationReporter {
   async #call(batch: readonly Seen[]): Promise<void> {
     const { clock, rpc } = this.#options;
     const nowMs = clock.nowMs();
-    const observations = batch.map(({ fromMs, untilMs, ...seen }) => ({
+    const observations = batch.map(({ fromMs, ...seen }) => ({
       ...seen,
       fromAgoMs: Math.round(nowMs - fromMs),
-      untilAgoMs: untilMs === null ? null : Math.round(nowMs - untilMs),
     }));
     await rpc.call('liveness.observe', { observations });
   }
-}
-
-function dropOldest<Key>(kept: Set<Key> | Map<Key, unknown>): void {
-  const [oldest] = kept.keys();
-  if (kept.size > keptMax) kept.delete(oldest!);
 }

@@ -416,6 +416,7 @@ function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['para
     'leader.time',
     'journal.deliver',
     'liveness.observe',
+    'liveness.reportGaps',
     'journal.digest',
     'journal.compare',
     'snapshot.restore',

@@ -12,14 +12,13 @@ import { loadKeyring } from '../gossip-runtime/keyring-file.ts';
 import { localTags } from '../gossip-runtime/member-tags.ts';
 import { RetryJoin } from '../gossip-runtime/retry-join.ts';
 import type { GossipKeys, KeyringCopy } from '../gossip-runtime/thread-messages.ts';
-import type { StoredValue } from '../local/registrations.ts';
 import { makeAgentRpcHandlers } from '../server-client/callbacks.ts';
 import type { EmbeddedServer, ListeningServer } from '../server-client/embedded-server.ts';
 import { knownServers, otherDatacenterReason, SavedServers } from '../server-client/known-servers.ts';
-import type { LastRun } from '../server-client/own-absences.ts';
 import { OwnNodeId } from '../server-client/own-node-id.ts';
+import { openRunFile, type RunFile } from '../server-client/run-file.ts';
+import { RunHistory, type SavedRun } from '../server-client/run-history.ts';
 import type { KnownServer } from '../server-client/server-pool.ts';
-import { Uptime } from '../server-client/uptime.ts';
 import { NameTakenError } from '../startup-errors.ts';
 import { announceFailure } from './announce-failure.ts';
 import type { AgentContext, AgentHost, AgentOptions } from './context.ts';
@@ -33,11 +32,10 @@ export interface ClusterParts {
   readonly server: EmbeddedServer | null;
   readonly nodeId: OwnNodeId;
   readonly savedServers: SavedServers;
-  readonly lastRun: StoredValue<LastRun>;
   /** RPC addresses of the last servers that have asked this one for the gossip keys. */
   readonly askingServers: () => readonly string[];
   readonly retryJoin: RetryJoin;
-  readonly uptime: Uptime;
+  readonly runHistory: RunHistory;
   /** RPC methods that servers call on this agent. */
   readonly handlers: Handlers;
   readonly keys: () => GossipKeys;
@@ -87,16 +85,11 @@ export async function startCluster(
     },
     onNameConflict: (node) => messages.receive({ kind: 'name-conflict', other: node }),
   });
-  const lastRun = local.store.value<LastRun>('last-run');
-  const exit = lastRun.read()?.exit;
-  const leftMs = exit?.state === 'left' ? exit.fromMs : undefined;
-  const uptime = new Uptime(clock, local.store.value('uptime'), local.lastRanMs, leftMs);
-  running.onStop(() => uptime.stop());
+  const runFile = await openRunFile<SavedRun>(host.directDisk ?? disk, folder.part('local'));
+  let runHistory: RunHistory | null = null;
   const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, {
     token,
-    uptime,
-    // Members may have it as failed. If it crashes later, this shows that they were wrong until then.
-    onPing: () => local.saveTime(),
+    runHistory: () => runHistory,
     gossip: () => rpcKeys.gossip,
   });
   const retryJoin = new RetryJoin({ clock, logger, config });
@@ -132,6 +125,7 @@ export async function startCluster(
 
   const gossip = await host.startGossip(gossipOptions(context, keyringPath, listening));
   running.onStop(() => gossip.stop());
+  runHistory = beginRun(context, runFile, gossip);
   running.onFailure((failure) => announceFailure(context, gossip, failure));
   rpcKeys.follow(gossip);
   gossip.onMessage((message) => messages.receive(message));
@@ -150,7 +144,6 @@ export async function startCluster(
 
   return {
     gossip,
-    lastRun,
     gossipEvents,
     messages,
     server,
@@ -158,10 +151,27 @@ export async function startCluster(
     savedServers,
     askingServers: () => askingServers,
     retryJoin,
-    uptime,
+    runHistory,
     handlers,
     keys,
   };
+}
+
+/** Records from now on when this agent runs. */
+function beginRun(
+  { host: { clock, bootId = null, previousKill = null }, identity: { node, nodeId }, running }: AgentContext,
+  file: RunFile<SavedRun>,
+  gossip: GossipMembership,
+): RunHistory {
+  const history = new RunHistory({ clock, file, node, nodeId, bootId, previousKill });
+  gossip.onMessage((message) => {
+    if (message.kind === 'stall') history.notePause(message.stallMs);
+  });
+  // The announcement of the error must not wait for the disk, which may be the cause of the error.
+  running.onFailure(async () => void history.end('error'));
+  // Parts stop in reverse order, so the run ends just before gossip does.
+  running.onStop(() => history.end('stopped'));
+  return history;
 }
 
 export function startRetryJoin(

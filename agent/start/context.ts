@@ -26,6 +26,10 @@ export interface AgentHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly disk: Disk;
+  /** The real disk, whose writes fail when it is full, if `disk` then continues in memory. Default: `disk`. */
+  readonly directDisk?: Disk;
+  /** The id that the kernel chose when the host booted. Null or missing if the system has no such id. */
+  readonly bootId?: string | null;
   /** The signal that ended the previous process of this agent. Null or missing if no signal ended it, or if that is not known. */
   readonly previousKill?: ProcessKill | null;
   /** What check types need of the host. */

@@ -6,7 +6,7 @@ import { AccessControl } from '../acl/access-control.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
 import { ObservationReporter } from '../server-client/observation-reporter.ts';
-import { OwnAbsences } from '../server-client/own-absences.ts';
+import { SeenLeaves } from '../server-client/seen-leaves.ts';
 import type { ServerPool } from '../server-client/server-pool.ts';
 import { startPool } from '../server-client/start-pool.ts';
 import { AntiEntropy } from '../sync/anti-entropy.ts';
@@ -24,9 +24,6 @@ export interface ServerConnection {
   /** Tells the leader that this agent leaves, and stores that for the next start. */
   readonly reportLeave: () => void;
 }
-
-/** Average number of client agents that remember an absence for the case that no server does. */
-const witnesses = 12;
 
 export function connectToServers(context: AgentContext, parts: LocalParts & ClusterParts): ServerConnection {
   const { config, host, folder, identity, logger, running, onBug } = context;
@@ -59,18 +56,9 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
   pool?.onConnected(() => parts.fleet.onConnected());
   const rpc = server?.rpc ?? pool!;
   const reporter = reportOtherNodes(context, gossip, rpc, server);
-  const ownAbsences = new OwnAbsences({
-    clock,
-    rpc,
-    node: nodeName,
-    nodeId: identity.nodeId,
-    stored: parts.lastRun,
-    lastRanMs: local.lastRanMs,
-    runningMs: parts.uptime.runningMs(),
-  });
-  running.onStop(() => ownAbsences.stop('failed'));
+  parts.runHistory.startReports(rpc);
   const reportLeave = () => {
-    ownAbsences.stop('left');
+    void parts.runHistory.end('left');
     reporter.reportLeave(gossip.self());
   };
   const sync = new AntiEntropy({
@@ -122,7 +110,7 @@ export async function announceRetirement(
 
 /** Reports failures, which this agent learns from gossip, to the servers. */
 function reportOtherNodes(
-  { host: { clock, random }, identity, running }: AgentContext,
+  { host: { clock, disk }, folder, identity, running }: AgentContext,
   gossip: GossipMembership,
   rpc: Rpc,
   server: EmbeddedServer | null,
@@ -132,7 +120,7 @@ function reportOtherNodes(
     rpc,
     node: identity.node,
     isServer: server !== null,
-    isWitness: () => random.unit() * gossip.members().length < witnesses,
+    leaves: server === null ? null : new SeenLeaves(disk, folder.part('local')),
   });
   gossip.onChange((change) => reporter.receive(change));
   gossip.onMessage((message) => {

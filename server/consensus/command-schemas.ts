@@ -60,14 +60,14 @@ const outage = { scope: text, failing: count, total: count };
 type Declared = z.infer<typeof aclCommand | typeof catalogCommand>['kind'] | 'cron.ping';
 
 const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind>, 'kind' | 'v'>> } = {
-  'node.alive': { identity: agentIdentity, incarnation: count },
+  'node.alive': { identity: agentIdentity, incarnation: count, evidence: evidence.optional() },
   'node.failed': { node: name, life: count, evidence, observedMs: unixMs.optional() },
   'node.absence': {
     node: name,
     nodeId: name,
     state: z.enum(['failed', 'left']),
-    goneMs: unixMs,
-    returnedMs: unixMs,
+    goneWallMs: unixMs,
+    returnedWallMs: unixMs,
     evidence,
   },
   'node.evidence': { node: name, life: count, evidence },

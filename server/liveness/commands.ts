@@ -6,7 +6,7 @@ import { joinNames } from '../../proto/text/join-names.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { GossipMember } from '../gossip-view.ts';
 import { bestEvidence, currentExits, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
-import { isOwnLeave, saysGone, saysUp, timeOf } from './observation.ts';
+import { isOwnLeave, saysGone, saysUp, wallMsOf } from './observation.ts';
 
 /** Evidence was received over the network as plain data. */
 export type Json = HealthEvent['Evidence'];
@@ -48,17 +48,19 @@ export function exitCommand(facts: RowFacts): CommandBody {
   const exits = currentExits(facts);
   // The latest, because a member that was cut off has seen the node as failed for too long.
   const agoMs = Math.min(...exits.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
-  const late = Number.isFinite(agoMs) ? { observedMs: timeOf(agoMs, wallMs) } : {};
+  const late = Number.isFinite(agoMs) ? { observedMs: wallMsOf(agoMs, wallMs) } : {};
   if (hasLeft(facts, exits)) return { ...leaveCommand(row, 'leave'), ...late };
   return { ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)), ...late };
 }
 
 /** One observer is enough, because a member that misses a leave sees a failure. */
 export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean {
-  const { row, observations, verification } = facts;
+  const { row, observations, verification, rowAgoMs } = facts;
   if (exits.some(({ observer, state }) => observer === row.name && state === 'failed')) return false;
   if (verification?.outcome === 'left') return true;
-  const usable = exits.length > 0 || observations.some(saysUp) ? exits : observations.filter(saysGone);
+  // A leave from before the node's last return, which a restarted server may report, says nothing about this exit.
+  const sinceReturn = observations.filter(saysGone).filter(({ fromAgoMs }) => fromAgoMs <= rowAgoMs);
+  const usable = exits.length > 0 || observations.some(saysUp) ? exits : sinceReturn;
   return usable.some((exit) => exit.state === 'left' && isLeaveBelieved(facts, exit));
 }
 

@@ -17,13 +17,13 @@ export interface LivenessContext
   > {
   /** Node name of this server. */
   readonly name: string;
-  /** When this server started, in monotonic milliseconds. */
-  readonly startedMs: number;
   /** Every member can announce any name, id and address. With access control, only the agent changes those of a node. */
   readonly hasAccessControl: boolean;
   readonly limits: Partial<LivenessLimits>;
-  /** Calls `agent.uptime`. Rejects with an `ExpectedError` when no server gets an answer from the agent. */
-  uptime(node: string): Promise<RpcCalls['agent.uptime']['answer']>;
+  /** Whether the `leader.elected` event of this term is applied. Until then, the state lacks the last time without a leader. */
+  isElectionLogged(): boolean;
+  /** Calls `agent.runHistory`. Rejects with an `ExpectedError` when no server gets an answer from the agent. */
+  runHistory(node: string, nodeId: string): Promise<RpcCalls['agent.runHistory']['answer']>;
   voters(): readonly ServerId[];
   /** Calls `liveness.probe`, also on this server. */
   probe(

@@ -3,21 +3,22 @@
  * nodes are compared at the start and then every minute, so changes during an election are not lost.
  */
 
-import { isExpected, messageOf } from '../../proto/errors.ts';
+import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Observation } from '../../proto/rpc.ts';
+import type { Observation, ParamsOf } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
+import { type RunReport, runReport } from '../../proto/schema/rpc/liveness.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import { withKeys } from '../../proto/with-keys.ts';
-import type { CommandBody } from '../fsm/command.ts';
+import type { Body, CommandBody } from '../fsm/command.ts';
 import type { GossipChange } from '../gossip-view.ts';
 import type { LivenessContext } from './context.ts';
 import { type Facts, needsOwnAgent } from './facts.ts';
+import { absenceCommand, explainReturn } from './gaps.ts';
 import { NodeWatch } from './node-watch.ts';
 import { observationOf } from './observation.ts';
-import { PastAbsences, type WriteAbsence } from './past-absences.ts';
 import { Reachability } from './reachability.ts';
 import { decide } from './rules.ts';
 import { verify } from './verify.ts';
@@ -30,12 +31,17 @@ const nodesPerQuery = 64;
 const verificationsMax = 160;
 /** A node that answered within this time is known to run. */
 const runningMs = 4_000;
+/**
+ * How long a return waits for the agent to say why it was gone, and how often the agent is asked. An agent often answers pings a moment
+ * before it has connected to a server.
+ */
+const reasonWaitMs = 5_000;
+const reasonRetryMs = 100;
 
 export class Liveness {
   readonly #context: LivenessContext;
   readonly #signal: AbortSignal;
   readonly #sinceMs: number;
-  readonly #absences: PastAbsences;
   readonly #reachability: Reachability;
   /** By node name, like the following sets. */
   readonly #watches = new Map<string, NodeWatch>();
@@ -49,7 +55,6 @@ export class Liveness {
     this.#context = context;
     this.#signal = signal;
     this.#sinceMs = clock.nowMs();
-    this.#absences = new PastAbsences(context);
     this.#reachability = new Reachability(context, signal);
     const unsubscribe = gossip.onChange((change) => this.#onChange(change));
     onAbort(signal, () => {
@@ -62,10 +67,18 @@ export class Liveness {
     void every({ clock, signal, intervalMs: retryMs, firstMs: 0 }, () => this.#queryUnknown());
   }
 
-  /** `isOwn`: from the agent of this server. Rejects when a past absence cannot be written yet: the agent reports it again. */
-  async observe(observations: readonly Observation[], isOwn: boolean, write?: WriteAbsence): Promise<void> {
+  /** Takes what an agent has observed about other nodes, and verifies each node that the catalog may have wrong. */
+  observe(observations: readonly Observation[]): void {
     for (const observation of observations) this.#observe(observation);
-    await this.#absences.receive(observations, isOwn, write);
+  }
+
+  /** Returns the commands for those gaps of an agent that the event log lacks. Throws BUSY if the agent has to report them again later. */
+  missingAbsences({ node, nodeId, gaps }: ParamsOf<'liveness.reportGaps'>): CommandBody[] {
+    const { clock, state, isElectionLogged } = this.#context;
+    const row = state().catalog.node(node);
+    if (row?.id !== nodeId || row.state !== 'alive' || !isElectionLogged())
+      throw new ExpectedError('BUSY', `the leader has not yet seen that ${node} is alive`);
+    return gaps.flatMap((gap) => absenceCommand(state(), row, gap, clock.wallMs()) ?? []);
   }
 
   /** An agent with the rights to this name and id has called. Updates its row first, so that the events of checks follow its return. */
@@ -207,14 +220,33 @@ export class Liveness {
 
   /** Any member can answer a ping in the name of an absent node. Only its agent can answer on a connection that has shown its token. */
   async #callAgent(row: NodeRow, watch: NodeWatch): Promise<void> {
-    const { hasAccessControl, name, uptime } = this.#context;
+    const { hasAccessControl, name } = this.#context;
     if (!needsOwnAgent({ row, hasAccessControl }) || watch.facts(name).callerId === row.id) return;
+    if ((await this.#runHistory(row.name, row.id)) !== null) watch.noteCall(row.id);
+  }
+
+  /** Null if the agent does not answer, or sends an invalid answer. */
+  async #runHistory(node: string, nodeId: string): Promise<RunReport | null> {
     try {
-      await uptime(row.name);
-      watch.noteCall(row.id);
+      return runReport.safeParse(await this.#context.runHistory(node, nodeId)).data ?? null;
     } catch (error) {
       if (!isExpected(error)) throw error;
+      return null;
     }
+  }
+
+  /** Adds to the command of a return why the node was gone. Returns null if the agent has not answered and should be asked again. */
+  async #withReason(command: Body<'node.alive'>, watch: NodeWatch): Promise<CommandBody | null> {
+    const { clock, gossip, state, isElectionLogged } = this.#context;
+    const { node, nodeId } = command.identity;
+    // Agents of Consul and Serf cannot be asked.
+    if (gossip.member(node)?.isRollcall === false) return command;
+    watch.askedWhyMs ??= clock.nowMs();
+    const report = await this.#runHistory(node, nodeId);
+    if (report === null || !isElectionLogged())
+      return clock.nowMs() - (watch.askedWhyMs ?? 0) < reasonWaitMs ? null : command;
+    const evidence = explainReturn(state(), node, report, clock.wallMs());
+    return evidence === null ? command : { ...command, evidence: { ...evidence } };
   }
 
   #startQueued(): void {
@@ -227,10 +259,18 @@ export class Liveness {
     }
   }
 
-  async #write(node: string, watch: NodeWatch, command: CommandBody, { observations }: Facts): Promise<void> {
-    const { clock, logger, propose } = this.#context;
+  async #write(node: string, watch: NodeWatch, decided: CommandBody, { observations }: Facts): Promise<void> {
+    const { clock, logger, propose, state } = this.#context;
     watch.isWriting = true;
     const end = watch.beginWrite();
+    const isReturn = decided.kind === 'node.alive' && state().nodeExits.get(node)?.current != null;
+    const command = isReturn ? await this.#withReason(decided, watch) : decided;
+    if (command === null || this.#signal.aborted) {
+      // The rules decide again before the next attempt, because the node may be gone by then.
+      await sleep(clock, reasonRetryMs, this.#signal);
+      watch.isWriting = false;
+      return this.#consider(node);
+    }
     try {
       await propose(command);
       end();

@@ -20,6 +20,8 @@ export class NodeWatch {
   readonly onSettled: Array<() => void> = [];
   /** Number of gossip queries for this node. */
   queries = 0;
+  /** When the leader first asked the returning agent why it was gone; null while the node is not returning. */
+  askedWhyMs: number | null = null;
   readonly #clock: Clock;
   /** By observer, oldest first. */
   readonly #observations = new Map<string, { observation: Observation; receivedMs: number }>();
@@ -63,6 +65,7 @@ export class NodeWatch {
       this.#verification = verification;
       this.#verifiedMs = this.#clock.nowMs();
       if (verification.outcome === 'reached') this.#reachedMs = startedMs;
+      else this.askedWhyMs = null;
       if (this.#silentCount === 0) this.#silentSinceMs = startedMs;
       this.#silentCount = verification.outcome === 'silent' ? this.#silentCount + 1 : 0;
     };
@@ -75,6 +78,7 @@ export class NodeWatch {
       for (const [observer, entry] of used) {
         if (this.#observations.get(observer) === entry) this.#observations.delete(observer);
       }
+      this.askedWhyMs = null;
       this.#verification = null;
       this.#verifiedMs = never;
       this.#silentCount = 0;

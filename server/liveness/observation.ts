@@ -10,38 +10,28 @@ export function observationOf(member: GossipMember, observer: string, wallMs: nu
     exitReason === undefined
       ? { observer, evidence: null }
       : { observer: node, evidence: { Reason: `The agent has exited with an error: ${exitReason}` } };
-  return { node, nodeId, incarnation, state, fromAgoMs, untilAgoMs: null, ...source };
+  return { node, nodeId, incarnation, state, fromAgoMs, ...source };
 }
 
 /** The same observation, `byMs` later. */
 export function aged(observation: Observation, byMs: number): Observation {
-  const { fromAgoMs, untilAgoMs } = observation;
-  return {
-    ...observation,
-    fromAgoMs: fromAgoMs + byMs,
-    untilAgoMs: untilAgoMs === null ? null : untilAgoMs + byMs,
-  };
+  return { ...observation, fromAgoMs: observation.fromAgoMs + byMs };
 }
 
-export function saysGone({ state, untilAgoMs }: Observation): boolean {
-  return (state === 'failed' || state === 'left') && untilAgoMs === null;
+export function saysGone({ state }: Observation): boolean {
+  return state === 'failed' || state === 'left';
 }
 
-export function saysUp({ state, untilAgoMs }: Observation): boolean {
-  return state === 'alive' || state === 'suspect' || untilAgoMs !== null;
+export function saysUp({ state }: Observation): boolean {
+  return state === 'alive' || state === 'suspect';
 }
 
 /** An agent reports that it leaves now. An observation with evidence comes from a gossip tag instead, which any member can set. */
-export function isOwnLeave({ node, observer, state, evidence, untilAgoMs }: Observation): boolean {
-  return observer === node && state === 'left' && evidence === null && untilAgoMs === null;
+export function isOwnLeave({ node, observer, state, evidence }: Observation): boolean {
+  return observer === node && state === 'left' && evidence === null;
 }
 
-/** An agent reports the time before one of its own starts. */
-export function isSelfReport({ node, observer, untilAgoMs }: Observation): boolean {
-  return observer === node && untilAgoMs !== null;
-}
-
-/** Unix milliseconds for a command. */
-export function timeOf(agoMs: number, wallMs: number): number {
+/** Converts an age into Unix milliseconds, for a command. `wallMs` is the present time. */
+export function wallMsOf(agoMs: number, wallMs: number): number {
   return Math.round(Math.max(0, wallMs - agoMs));
 }

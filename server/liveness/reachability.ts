@@ -121,7 +121,7 @@ export class Reachability {
   }
 
   async #warn(name: string, others: readonly string[]): Promise<void> {
-    const { answers } = await askServers(this.#context, this.#aliveRows([name])[0]!, { ping: true });
+    const { answers } = await askServers(this.#context, this.#aliveRows([name])[0]!);
     const [row] = this.#aliveRows([name]);
     const failing = this.#aliveRows(others);
     if (row === undefined || failing.length === 0) return;

@@ -41,7 +41,7 @@ const evidenceWaitMs = 300;
 /** Silence that replaces gossip's suspicion timeout when gossip has had the node as failed all along. */
 const suspicionMs = 4_000;
 /** The same for a node that no member knows, as after a restart of the whole cluster. */
-export const unknownMs = 60_000;
+const unknownMs = 60_000;
 
 const none = (): Decision => ({ action: 'none' });
 const write = (command: CommandBody): Decision => ({ action: 'write', command });

@@ -30,12 +30,9 @@ export async function verify(
 ): Promise<Verification> {
   const isReached = ({ result }: NodeProbe) => result === 'answered' || result === 'connected';
   const hasLeft = ({ result }: NodeProbe) => result === 'left';
-  const { answers, isEnough } = await askServers(context, row, {
-    ping: true,
-    isFinal: (answer) => {
-      onAnswer(answer);
-      return isReached(answer) || hasLeft(answer);
-    },
+  const { answers, isEnough } = await askServers(context, row, (answer) => {
+    onAnswer(answer);
+    return isReached(answer) || hasLeft(answer);
   });
   if (answers.some(hasLeft)) return { outcome: 'left', answers };
   if (answers.some(isReached)) return { outcome: 'reached', answers };
@@ -46,14 +43,14 @@ export async function verify(
 export function askServers(
   { clock, gossip, probe, state, voters: currentVoters }: LivenessContext,
   row: NodeRow,
-  { ping, isFinal }: { readonly ping: boolean; isFinal?(answer: NodeProbe): boolean },
+  isFinal?: (answer: NodeProbe) => boolean,
 ): Promise<{ answers: readonly NodeProbe[]; isEnough: boolean }> {
   const voters = currentVoters();
   const waiting = new Set(voters);
   // A server that does not vote still answers for itself.
   if (state().servers.has(row.id)) waiting.add(row.id);
   const address = { host: row.address, port: gossip.member(row.name)?.port ?? 0 };
-  const params = { node: row.name, nodeId: row.id, ping: ping ? address : null };
+  const params = { node: row.name, nodeId: row.id, ping: address };
   const answers: NodeProbe[] = [];
   let missing = Math.ceil(voters.length / 2);
   return new Promise((resolve) => {

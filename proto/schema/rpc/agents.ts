@@ -1,6 +1,7 @@
 /** Requests that a server passes on to the agent of a node. */
 import { z } from 'zod';
 
+import type { RunReport } from './liveness.ts';
 import { call, type Nothing, noParams } from './wire.ts';
 
 /** What a check has measured over time. */
@@ -36,14 +37,11 @@ export const agentRpc = {
   }>(),
   /** What a check has measured within the last day, from the agent that runs it. Otherwise as `agent.output`. */
   'agent.values': call(z.object({ node, check: id })).returns<{ values: readonly ValueSeries[] }>(),
-  /** Time since the start or the last pause of the agent. Only for servers; otherwise as `agent.output`. */
-  'agent.uptime': call(z.object({ node })).returns<{
-    runningMs: number;
-    /** The last times before that in which it ran without a pause. Default: none. */
-    earlierRuns?: ReadonlyArray<{ fromAgoMs: number; untilAgoMs: number }>;
-    /** From its orderly stop until its start, if the previous process left. */
-    lastLeave?: { fromAgoMs: number; untilAgoMs: number };
-  }>(),
+  /**
+   * The times in which the agent did not run. The leader asks for them when a node returns, and names the node id because the catalog
+   * may no longer have the node. Only for servers; otherwise as `agent.output`.
+   */
+  'agent.runHistory': call(z.object({ node, nodeId: id })).returns<RunReport>(),
   /** Runs a check now. Rejects with BAD_REQUEST if it has no runs of its own, such as a TTL check. Otherwise as `agent.output`. */
   'agent.run': call(z.object({ node, check: id })).returns<{
     from: string;

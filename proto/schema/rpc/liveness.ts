@@ -1,5 +1,6 @@
 /** What members observe about each other, and how the leader verifies it. */
 import { z } from 'zod';
+import { absenceReasons } from '../absence.ts';
 import { evidence } from '../evidence.ts';
 import type { PingResult } from '../member-report.ts';
 import { call, type Nothing } from './wire.ts';
@@ -15,9 +16,7 @@ const observation = z.object({
   /** A state of gossip, or `unreachable`: alive in gossip, but it does not answer the observer directly. */
   state: z.enum(['alive', 'suspect', 'failed', 'leaving', 'left', 'unreachable']),
   fromAgoMs: count,
-  /** When the node returned. Null while the state lasts. */
-  untilAgoMs: count.nullable(),
-  /** Node name. The node itself, if it has announced that it exits because of an error, or reports its own absence. */
+  /** The name of the observing node. It is the observed node itself if that node leaves, or has announced an exit because of an error. */
   observer: name,
   /** Null unless the observer itself declared the failure. */
   evidence: evidence as z.ZodType<unknown>,
@@ -25,20 +24,40 @@ const observation = z.object({
 /** The state of a node as one member saw it. Times are ages, because the clocks of hosts differ. */
 export type Observation = Readonly<z.infer<typeof observation>>;
 
-/** A time in which a server ran and had a leader. */
-export interface LeaderPeriod {
-  readonly fromAgoMs: number;
-  readonly untilAgoMs: number;
-}
+const runGap = z
+  .object({
+    fromAgoMs: count,
+    untilAgoMs: count,
+    /** `left` if the agent left the cluster before the gap. */
+    state: z.enum(['failed', 'left']),
+    /** Why the agent did not run; null if the agent cannot be sure. */
+    reason: z.enum(absenceReasons).exclude(['unreachable']).nullable(),
+    /** How the previous process was killed; null unless the service manager has told the agent. */
+    kill: z.object({ signal: z.string().max(32), outOfMemory: z.boolean() }).nullable(),
+    /** False if the gap may have begun at any time after `fromAgoMs`, because the agent could not write to its disk. */
+    isStartKnown: z.boolean(),
+  })
+  .refine(({ fromAgoMs, untilAgoMs }) => fromAgoMs >= untilAgoMs, 'fromAgoMs must be at least untilAgoMs');
+/** A time in which an agent did not run, according to that agent. Times are ages in milliseconds. */
+export type RunGap = Readonly<z.infer<typeof runGap>>;
+
+const runGaps = z.array(runGap).max(100).readonly();
+
+export const runReport = z.object({
+  /** The agent ran during this many of the last milliseconds, except for `gaps`. The agent knows nothing about the time before. */
+  recordedForMs: count,
+  /** Oldest first. */
+  gaps: runGaps,
+});
+export type RunReport = Readonly<z.infer<typeof runReport>>;
 
 export interface NodeProbe {
-  /** `connected`: the agent answers only on its RPC connection. Null if no ping was requested. */
-  readonly result: PingResult | 'connected' | null;
+  /** The result of the ping. `connected` means that the agent answers only on its RPC connection. */
+  readonly result: PingResult | 'connected';
   /** Name of the server. */
   readonly server: string;
-  /** From the member list of the server; null if it does not have the node. */
+  /** The entry of the node in the member list of the server; null if the list has no such entry. */
   readonly observation: Observation | null;
-  readonly leaderPeriods: readonly LeaderPeriod[];
 }
 
 const port = z.int().min(1).max(65_535);
@@ -69,15 +88,20 @@ export const livenessRpc = {
    * find out by itself whether a firewall or NAT keeps others out. Rejects with BUSY while too many tests run.
    */
   'node.testPorts': call(z.object({ node: name, target: portTarget })).returns<OpenPorts>(),
-  /** Resolves when the leader has the observations, and has written the past absences that the event log lacked. */
+  /** An agent tells the leader which nodes have failed, have left or do not answer. The leader verifies that before it writes anything. */
   'liveness.observe': call(z.object({ observations: z.array(observation).max(100) })).returns<Nothing>(),
-  /** The leader asks a server what it knows about a node. Rejects with BUSY while too many pings are open. */
+  /**
+   * An agent reports times in which it did not run. Resolves when the event log has these absences. Rejects with BUSY while the
+   * catalog does not have the node as alive.
+   */
+  'liveness.reportGaps': call(z.object({ node: name, nodeId, gaps: runGaps })).returns<Nothing>(),
+  /** The leader asks a server to ping a node. Rejects with BUSY while too many pings are open. */
   'liveness.probe': call(
     z.object({
       node: name,
       nodeId,
-      /** Gossip address according to the catalog; port 0 if the leader does not know it. Null: send no ping. */
-      ping: z.object({ host: z.string().max(512), port: count.max(65_535) }).nullable(),
+      /** The gossip address according to the catalog. The port is 0 if the leader does not know the port. */
+      ping: z.object({ host: z.string().max(512), port: count.max(65_535) }),
     }),
   ).returns<NodeProbe>(),
 };

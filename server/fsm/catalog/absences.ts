@@ -1,57 +1,53 @@
-/** Records absences that gossip observed while there was no leader. */
+/** Adds an absence to the event log after it has ended. The agent reports such an absence if no leader noticed it, as in a power cut. */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
-import { isExitRecorded, type NodeExitsState, recordExit, recordReturn } from '../tables/node-exits.ts';
+import { isReturnRecorded, type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import { putCheck } from './checks.ts';
 import { failedOutput } from './nodes.ts';
 import { putService } from './services.ts';
 
-/** Times are Unix milliseconds of the leader's clock. */
 export interface NodeAbsence {
   readonly node: string;
   readonly nodeId: string;
   readonly state: 'failed' | 'left';
-  readonly goneMs: number;
-  readonly returnedMs: number;
+  readonly goneWallMs: number;
+  readonly returnedWallMs: number;
+  /** Why the node was gone, as `AbsenceEvidence`; null if that is not known. */
   readonly evidence: HealthEvent['Evidence'];
 }
 
-/**
- * The node is alive now and was alive under the last leader. Writes both missing events, with their original
- * times.
- */
+/** Writes the exit and the return of an alive node, with their real times in `ObservedAt`. Does nothing if the log already has the absence. */
 export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsence): ApplyResult {
   const row = change.catalog.node(body.node);
   if (row === undefined || row.external || row.id !== body.nodeId || row.state !== 'alive') return unchanged;
-  if (isExitRecorded(change.state, row.name, body)) return unchanged;
+  if (isReturnRecorded(change.state, row.name, body.returnedWallMs)) return unchanged;
   const { life, name: Node } = row;
   const { state } = body;
   const offset = change.emit({
     Kind: `node.${state}`,
-    ObservedAt: new Date(body.goneMs).toISOString(),
+    ObservedAt: new Date(body.goneWallMs).toISOString(),
     Node,
     From: 'alive',
     To: state,
     Output: state === 'failed' ? failedOutput : '',
     Cause: 'late',
-    Evidence: body.evidence,
     Life: life,
   });
-  recordExit(change, row, offset, body.goneMs);
-  recordReturn(change, Node, body.returnedMs);
+  recordExit(change, row, offset, { state, goneWallMs: body.goneWallMs });
   const services = change.catalog.servicesOf(Node);
   const checks = change.catalog.checksOf(Node);
   const losesRows = state === 'left' && !change.state.servers.has(row.id);
   if (losesRows) change.catalog.clearNode(Node, change.index);
   change.catalog.putNode({ ...row, life: life + 1, modifyIndex: change.index });
-  const returned = { ObservedAt: new Date(body.returnedMs).toISOString(), Cause: 'late' } as const;
+  const returned = { ObservedAt: new Date(body.returnedWallMs).toISOString(), Cause: 'late' } as const;
   change.emit({
     Kind: state === 'failed' ? 'node.recovered' : 'node.joined',
     Node,
     From: state,
     To: 'alive',
     Life: life + 1,
+    Evidence: body.evidence,
     ...returned,
   });
   if (!losesRows) return {};

@@ -18,23 +18,27 @@ import {
   upsertAgentNode,
 } from './nodes.ts';
 
-/** Gossip has an alive member that the catalog does not contain, or contains as failed or left. */
+/** Adds a new member to the catalog, or marks a failed or left node as alive. `evidence` says why a returning node was gone. */
 export function applyNodeAlive(
   change: Change<EnrollmentState>,
-  body: { identity: AgentIdentity; incarnation: number },
+  body: { identity: AgentIdentity; incarnation: number; evidence?: HealthEvent['Evidence'] },
 ): ApplyResult {
   const { identity } = body;
   const known = change.catalog.node(identity.node);
   // Gossip does not have these fields, and the agent may have written them since this command was proposed.
   const ofAgent = known?.id === identity.nodeId && !known.external ? known : identity;
-  const admitted = upsertAgentNode(change, {
-    ...identity,
-    taggedAddresses: ofAgent.taggedAddresses ?? {},
-    meta: ofAgent.meta ?? {},
-    settings: ofAgent.settings,
-  });
+  const admitted = upsertAgentNode(
+    change,
+    {
+      ...identity,
+      taggedAddresses: ofAgent.taggedAddresses ?? {},
+      meta: ofAgent.meta ?? {},
+      settings: ofAgent.settings,
+    },
+    body.evidence,
+  );
   if ('error' in admitted) return admitted;
-  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted);
+  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted, body.evidence);
   if (row.incarnation !== body.incarnation) change.catalog.noteIncarnation(row.name, body.incarnation);
   return {};
 }
@@ -64,7 +68,7 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
     Evidence: body.evidence,
     Life: row.life,
   });
-  recordExit(change, row, offset, observedMs ?? change.timeMs);
+  recordExit(change, row, offset, { state: 'failed', goneWallMs: observedMs ?? change.timeMs });
   return {};
 }
 
@@ -89,7 +93,7 @@ export function applyNodeLeft(
     Cause: observedMs === undefined ? body.cause : 'late',
     Life: row.life,
   });
-  recordExit(change, row, offset, observedMs ?? change.timeMs);
+  recordExit(change, row, offset, { state: 'left', goneWallMs: observedMs ?? change.timeMs });
   return {};
 }
 

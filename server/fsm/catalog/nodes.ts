@@ -3,7 +3,7 @@
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import type { EventCause } from '../../../proto/schema/event.ts';
+import type { EventCause, HealthEvent } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
@@ -25,6 +25,7 @@ export const leftOutput = 'Agent left the cluster';
 export function upsertAgentNode(
   change: Change<EnrollmentState>,
   identity: AgentIdentity,
+  evidence: HealthEvent['Evidence'] = null,
 ): NodeRow | { error: CommandError } {
   const { catalog } = change;
   if (change.state.revokedNames.has(identity.node))
@@ -54,19 +55,24 @@ export function upsertAgentNode(
   if (former !== undefined && former.name !== identity.node) deleteNode(change, former, 'join');
   if (row !== undefined && !isForeign) return refreshNode(change, row, identity);
   if (row !== undefined) catalog.clearNode(row.name, change.index);
-  return comeAlive(change, row, {
-    name: identity.node,
-    ...hostOf(identity),
-    id: identity.nodeId,
-    state: 'alive',
-    external: false,
-    life: (row?.life ?? 0) + 1,
-    incarnation: 0,
-    journalId: journal.journalId,
-    revision: journal.revision,
-    createIndex: row?.createIndex ?? change.index,
-    modifyIndex: change.index,
-  });
+  return comeAlive(
+    change,
+    row,
+    {
+      name: identity.node,
+      ...hostOf(identity),
+      id: identity.nodeId,
+      state: 'alive',
+      external: false,
+      life: (row?.life ?? 0) + 1,
+      incarnation: 0,
+      journalId: journal.journalId,
+      revision: journal.revision,
+      createIndex: row?.createIndex ?? change.index,
+      modifyIndex: change.index,
+    },
+    evidence,
+  );
 }
 
 /** For a write of the catalog API to a target or a cron job. */
@@ -78,13 +84,18 @@ export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandEr
 }
 
 /** A failed or left node has rejoined: increments its `life`. */
-export function rejoinNode(change: Change, row: NodeRow): NodeRow {
-  return comeAlive(change, row, {
-    ...row,
-    state: 'alive',
-    life: row.life + 1,
-    modifyIndex: change.index,
-  });
+export function rejoinNode(change: Change, row: NodeRow, evidence: HealthEvent['Evidence'] = null): NodeRow {
+  return comeAlive(
+    change,
+    row,
+    {
+      ...row,
+      state: 'alive',
+      life: row.life + 1,
+      modifyIndex: change.index,
+    },
+    evidence,
+  );
 }
 
 /** Removes a node with its services and checks. Emits one event. */
@@ -114,7 +125,12 @@ function isLivingAgent(row: NodeRow): boolean {
   return row.state === 'alive' && !row.external;
 }
 
-function comeAlive(change: Change, before: NodeRow | undefined, row: NodeRow): NodeRow {
+function comeAlive(
+  change: Change,
+  before: NodeRow | undefined,
+  row: NodeRow,
+  evidence: HealthEvent['Evidence'],
+): NodeRow {
   change.catalog.putNode(row);
   change.emit({
     Kind: before?.state === 'failed' ? 'node.recovered' : 'node.joined',
@@ -122,6 +138,7 @@ function comeAlive(change: Change, before: NodeRow | undefined, row: NodeRow): N
     From: before?.state ?? '',
     To: 'alive',
     Cause: 'join',
+    Evidence: evidence,
     Life: row.life,
   });
   updateSerfHealth(change, row.name, 'passing', aliveOutput);

@@ -1,24 +1,26 @@
-/** How each node last failed or left. Late evidence refers to it, and the node is reaped some time after it. */
+/**
+ * When each node was absent according to the event log. The servers need that to reap a node, to refer to its failure in later events,
+ * and to tell whether an absence that an agent reports afterwards is already in the log.
+ */
 import { z } from 'zod';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
+import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
 const nodeExit = z.object({
+  /** The `life` of the node that ended with its last `node.failed` or `node.left` event. */
   life: count,
-  /** Offset of the `node.failed` or `node.left` event. */
+  /** The offset of that event. */
   offset: count,
-  /** Time of the cluster in milliseconds. */
+  /** The time of that event on the clock of the cluster, in milliseconds. */
   elapsedMs: z.number(),
-  /** Unix milliseconds of this exit and earlier ones, newest first, so that an absence that is reported late is not recorded twice. */
-  endedMs: z.array(z.number()).readonly(),
-  /** From exit to return, in Unix milliseconds, newest first. An observer may have noticed the exit at any time in between. */
-  absences: z
-    .array(z.tuple([z.number(), z.number()]).readonly())
-    .readonly()
-    .optional(),
+  /** How and when the present absence began; null while the node is alive. */
+  current: z.object({ state: z.enum(['failed', 'left']), goneWallMs: z.number() }).nullable(),
+  /** The absences that have ended, the last one to be logged first. */
+  past: z.array(z.object({ goneWallMs: z.number(), returnedWallMs: z.number() })).readonly(),
 });
 export type NodeExit = Readonly<z.infer<typeof nodeExit>>;
 
@@ -26,6 +28,8 @@ export interface NodeExitsState {
   /** By node name. */
   nodeExits: Map<string, NodeExit>;
 }
+
+type TableChange = Change<NodeExitsState & Pick<ProblemsState, 'absentNodes'>>;
 
 export const nodeExitsTable = defineTable({
   name: 'nodeExits',
@@ -37,7 +41,7 @@ export const nodeExitsTable = defineTable({
       load: ({ nodeExits }, row) => nodeExits.set(...row),
     },
   },
-  restore({ state }, saved, { isSameLog, shiftMs, catalogBefore }) {
+  restore({ state }: TableChange, saved, { isSameLog, shiftMs, catalogBefore }) {
     // As in the catalog, agents that the cluster knows keep their rows.
     const isKept = (node: string) => catalogBefore.node(node)?.external === false;
     state.nodeExits = new Map([...state.nodeExits].filter(([node]) => isKept(node)));
@@ -50,65 +54,56 @@ export const nodeExitsTable = defineTable({
   commands: {
     'node.evidence': { level: 1, version: 1, apply: applyNodeEvidence },
   },
-  onEvent({ state: { nodeExits }, timeMs }, { Kind, Node, Cause }) {
-    if (Kind === 'node.reaped') return nodeExits.delete(Node);
-    const isReturn = (Kind === 'node.recovered' || Kind === 'node.joined') && Cause !== 'late';
-    const exit = isReturn ? nodeExits.get(Node) : undefined;
-    if (exit === undefined) return false;
-    nodeExits.set(Node, withReturn(exit, timeMs));
+  onEvent({ state, timeMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
+    const { nodeExits, absentNodes, catalog } = state;
+    // A reaped node that is expected back keeps its entry, so that its return can say how long the node was gone.
+    if (Kind === 'node.reaped') return !(Cause === 'reap' && absentNodes.has(Node)) && nodeExits.delete(Node);
+    if (Kind === 'node.retired') return catalog.node(Node) === undefined && nodeExits.delete(Node);
+    const exit = Kind === 'node.recovered' || Kind === 'node.joined' ? nodeExits.get(Node) : undefined;
+    if (exit?.current == null) return false;
+    const returnedWallMs = Cause === 'late' ? Date.parse(ObservedAt) : timeMs;
+    nodeExits.set(Node, withReturn(exit, returnedWallMs));
     return true;
   },
 });
 
-/** Observers can notice the same failure this far apart, in milliseconds. */
-const spreadMs = 6_000;
-/** An exit is verified at most this long before it is written. One that is written later after a return is a new one. */
-const verifiedMs = 3_000;
-/** A reported time is too late by the time that the report took. */
-const transitMs = 1_000;
-/** Number of exits per node whose times are stored. */
-const endsMax = 16;
-const absencesMax = 8;
+/** A failure can be logged this long after the agent has started again, because the last pings must time out first. */
+export const lateExitMs = 5_000;
+/** A reported time can be too late by this, because the report has taken time. */
+const transitMs = 3_000;
+const pastMax = 16;
 
-function withReturn(exit: NodeExit, returnedMs: number): NodeExit {
-  const absence = [exit.endedMs[0]!, returnedMs] as const;
-  return { ...exit, absences: [absence, ...(exit.absences ?? [])].slice(0, absencesMax) };
+function withReturn(exit: NodeExit, returnedWallMs: number): NodeExit {
+  const absence = { goneWallMs: exit.current!.goneWallMs, returnedWallMs };
+  return { ...exit, current: null, past: [absence, ...exit.past].slice(0, pastMax) };
 }
 
-/** Whether the event log already has an exit of this node between the two times, in Unix milliseconds of the leader's clock. */
-export function isExitRecorded(
-  { nodeExits }: NodeExitsState,
-  node: string,
-  { goneMs, returnedMs }: { readonly goneMs: number; readonly returnedMs: number },
-): boolean {
-  const { endedMs = [], absences = [] } = nodeExits.get(node) ?? {};
-  if (absences.some(([fromMs, untilMs]) => fromMs <= goneMs && goneMs <= untilMs + transitMs)) return true;
-  return endedMs.some((timeMs) => timeMs >= goneMs - spreadMs && timeMs <= returnedMs + verifiedMs);
+/**
+ * Whether the event log has the node as absent at the moment at which its agent began to run again. The start of an absence is not
+ * compared, because the agent and the leader can date the start very differently.
+ */
+export function isReturnRecorded({ nodeExits }: NodeExitsState, node: string, wallMs: number): boolean {
+  return (nodeExits.get(node)?.past ?? []).some(
+    ({ goneWallMs, returnedWallMs }) =>
+      goneWallMs - lateExitMs <= wallMs && wallMs <= returnedWallMs + transitMs,
+  );
 }
 
-/** Stores how the node failed or left. `timeMs` is in Unix milliseconds. */
+/** Stores that the node has failed or left. An operator who removes a failed node does not begin a new absence. */
 export function recordExit(
   change: Change<NodeExitsState>,
-  { life, name }: NodeRow,
+  { life, name, state: stateBefore }: NodeRow,
   offset: number,
-  timeMs: number,
+  absence: NonNullable<NodeExit['current']>,
 ): void {
-  const { state } = change;
-  const earlier = state.nodeExits.get(name);
-  const endedMs = [timeMs, ...(earlier?.endedMs ?? [])].slice(0, endsMax);
-  state.nodeExits.set(name, { ...earlier, life, offset, elapsedMs: state.elapsedMs, endedMs });
+  const { nodeExits, elapsedMs } = change.state;
+  const earlier = nodeExits.get(name);
+  const current = (stateBefore === 'failed' && earlier?.current) || absence;
+  nodeExits.set(name, { life, offset, elapsedMs, current, past: earlier?.past ?? [] });
   change.markChanged(nodeExitsTable.name);
 }
 
-/** For an absence that is written late. An observer that noticed its start much later has still seen the same end. */
-export function recordReturn({ state }: Change<NodeExitsState>, node: string, returnedMs: number): void {
-  const exit = withReturn(state.nodeExits.get(node)!, returnedMs);
-  // Not the return itself, or a new absence some seconds after it would count as recorded.
-  const timeMs = Math.max(exit.endedMs[0]!, returnedMs - spreadMs / 2);
-  state.nodeExits.set(node, { ...exit, endedMs: [timeMs, ...exit.endedMs].slice(0, endsMax) });
-}
-
-/** Evidence that arrived after `node.failed`. */
+/** Logs evidence that reached the leader after the leader had written `node.failed`. */
 function applyNodeEvidence(
   change: Change<NodeExitsState>,
   body: { node: string; life: number; evidence: HealthEvent['Evidence'] },

@@ -136,7 +136,7 @@ function failuresOf(
   node: NodeRow,
   exit: NodeExit | undefined,
 ): ReadonlyMap<OutageScope, number> {
-  const nodeMs = node.state === 'failed' ? (exit?.endedMs[0] ?? 0) : never;
+  const nodeMs = node.state === 'failed' ? (exit?.current?.goneWallMs ?? 0) : never;
   let anyMs = nodeMs;
   /** By service id. */
   const failedMs = new Map<string, number>();

@@ -15,11 +15,13 @@ import { consensusOf, type MethodContext } from './context.ts';
 type AgentMethod =
   | 'agent.output'
   | 'agent.values'
-  | 'agent.uptime'
+  | 'agent.runHistory'
   | 'agent.run'
   | 'agent.maintenance'
   | 'agent.keyring';
-type AgentParams<M extends AgentMethod> = RpcCalls[M]['params'] & { readonly node: string };
+type AgentParams<M extends AgentMethod> = RpcCalls[M]['params'] & AgentName;
+/** With a node id, the agent is found even if the catalog no longer has its node. */
+type AgentName = { readonly node: string; readonly nodeId?: string };
 
 /** A running agent answers from memory; waiting longer would not help. */
 const agentTimeoutMs = 1_500;
@@ -62,11 +64,11 @@ export const agentMethods = defineMethods(agentRpc, {
       return passOn('agent.values', params, request);
     },
   },
-  'agent.uptime': {
+  'agent.runHistory': {
     access: 'servers',
     runsOn: 'any',
     idempotency: 'read',
-    handle: (params, request) => passOn('agent.uptime', params, request),
+    handle: (params, request) => passOn('agent.runHistory', params, request),
   },
   'agent.run': {
     access: requireOperator,
@@ -106,7 +108,7 @@ export async function askAgent<M extends AgentMethod>(
   context: MethodContext,
 ): Promise<RpcCalls[M]['answer']> {
   const timeoutMs = timeoutOf(method);
-  const { nodeId, agent } = await findAgent(params.node, context);
+  const { nodeId, agent } = await findAgent(params, context);
   if (agent !== null) return agent.call(method, params, { timeoutMs });
   // The agent of a server is connected to that server only.
   const others = consensusOf(context).fsm.state.servers.has(nodeId) ? [nodeId] : context.otherServers();
@@ -120,7 +122,7 @@ export async function askConnectedAgent<M extends AgentMethod>(
   params: AgentParams<M>,
   context: MethodContext,
 ): Promise<RpcCalls[M]['answer']> {
-  const { agent } = await findAgent(params.node, context);
+  const { agent } = await findAgent(params, context);
   if (agent === null) throw noConnection(params.node);
   return agent.call(method, params, { timeoutMs: timeoutOf(method) });
 }
@@ -130,23 +132,24 @@ function timeoutOf(method: AgentMethod): number {
 }
 
 /** `agent` is the verified connection of the node to this server, or null. Rejects with NOT_FOUND for a node without an agent. */
-async function findAgent(name: string, context: MethodContext) {
+async function findAgent({ node: name, nodeId: givenId }: AgentName, context: MethodContext) {
   const row = consensusOf(context).fsm.state.catalog.node(name);
-  if (row === undefined) throw noConnection(name);
-  if (row.appliedAs !== undefined) {
+  const nodeId = givenId ?? row?.id;
+  if (nodeId === undefined) throw noConnection(name);
+  if (row?.appliedAs !== undefined) {
     throw new ExpectedError(
       'NOT_FOUND',
       `${row.name} is one of the ${row.appliedAs}, and has no agent of its own`,
     );
   }
-  const node = { node: row.name, nodeId: row.id };
-  const verified = context.agents(row.id).map((each) => verifyAgent(context, each, node));
-  const agent = await firstOf(verified, row.name).catch((error: unknown) => {
+  const node = { node: row?.name ?? name, nodeId };
+  const verified = context.agents(nodeId).map((each) => verifyAgent(context, each, node));
+  const agent = await firstOf(verified, node.node).catch((error: unknown) => {
     // Also after a timeout: a silent connection that was never verified says nothing about the agent.
     if (isExpected(error)) return null;
     throw error;
   });
-  return { nodeId: row.id, agent };
+  return { nodeId, agent };
 }
 
 async function firstOf<Answer>(asked: ReadonlyArray<Promise<Answer>>, node: string): Promise<Answer> {

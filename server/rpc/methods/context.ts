@@ -14,7 +14,6 @@ import type { Authority } from '../../enrollment/authority.ts';
 import type { GossipView } from '../../gossip-view.ts';
 import type { AgentConnection } from '../../host.ts';
 import type { LeaderTasks } from '../../leader-tasks.ts';
-import type { LeaderPeriods } from '../../liveness/leader-periods.ts';
 import type { NotifyPorts } from '../../notify/notify-task.ts';
 import type { ServerMonitor } from '../../self-monitoring/server-monitor.ts';
 
@@ -26,7 +25,6 @@ export interface MethodContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly gossip: GossipView;
-  readonly leaderPeriods: LeaderPeriods;
   readonly leader: ForwardToLeader;
   readonly keyWrites: KeyWrites;
   /** Null while this server is in no cluster. */

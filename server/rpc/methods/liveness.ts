@@ -1,11 +1,11 @@
-/** Observations of agents for the leader, and the probes with which it verifies them. */
+/** The methods with which agents report absences to the leader, and with which the leader has the servers verify a report. */
 
 import type { Rpc } from '../../../proto/rpc.ts';
 import { livenessRpc, type Observation } from '../../../proto/schema/rpc/liveness.ts';
 import { needsOwnAgent } from '../../liveness/facts.ts';
 import { aged, observationOf } from '../../liveness/observation.ts';
 import { pingNode } from '../../liveness/ping-node.ts';
-import { type Caller, requireAgent, verifyAgent } from '../caller.ts';
+import { type Caller, requireAgent, requireOwnNode, verifyAgent } from '../caller.ts';
 import { defineMethods } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 import { proposeForNode } from './limited-write.ts';
@@ -27,12 +27,26 @@ export const livenessMethods = defineMethods(livenessRpc, {
     paramsForLeader: ({ observations }, waitedMs) => ({
       observations: observations.map((observation) => aged(observation, waitedMs)),
     }),
-    handle: async ({ observations }, request) => {
-      await leaderTasksOf(request.context)
-        .liveness()
-        .observe(observations, request.caller.kind === 'local', (observer, absence) =>
-          proposeForNode(request, observer, absence, 2),
-        );
+    handle: ({ observations }, { context }) => {
+      leaderTasksOf(context).liveness().observe(observations);
+      return {};
+    },
+  },
+  'liveness.reportGaps': {
+    access: (params, { context, caller }) => requireOwnNode(context, caller, params),
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    paramsForLeader: (params, waitedMs) => ({
+      ...params,
+      gaps: params.gaps.map((gap) => ({
+        ...gap,
+        fromAgoMs: gap.fromAgoMs + waitedMs,
+        untilAgoMs: gap.untilAgoMs + waitedMs,
+      })),
+    }),
+    handle: async (params, request) => {
+      const commands = leaderTasksOf(request.context).liveness().missingAbsences(params);
+      for (const command of commands) await proposeForNode(request, params.node, command, 2);
       return {};
     },
   },
@@ -44,17 +58,18 @@ export const livenessMethods = defineMethods(livenessRpc, {
       const { clock, gossip, name } = context;
       const callAgent = () => pingConnections(context, { node, nodeId });
       const row = context.consensus()?.fsm.state.catalog.node(node);
-      // Such an agent reports its new address itself, and answers on its RPC connection until then.
+      // With access control, an agent reports its new address itself, and answers on its RPC connection until then.
       const mayHaveMoved =
         row === undefined || !needsOwnAgent({ row, hasAccessControl: context.tokens !== null });
-      const result =
-        ping && (await pingNode({ clock, gossip, callAgent }, { node, nodeId, address: ping, mayHaveMoved }));
+      const result = await pingNode(
+        { clock, gossip, callAgent },
+        { node, nodeId, address: ping, mayHaveMoved },
+      );
       const member = gossip.member(node);
       return {
         result,
         server: name,
         observation: member === undefined ? null : observationOf(member, name, clock.wallMs()),
-        leaderPeriods: context.leaderPeriods.list(),
       };
     },
   },

@@ -36,7 +36,6 @@ test('members report the state of a node and its age', async () => {
       incarnation: 1,
       state: 'failed',
       fromAgoMs: 7_000,
-      untilAgoMs: null,
       observer: 'db-1',
       evidence: null,
     },

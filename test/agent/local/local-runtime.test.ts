@@ -178,7 +178,7 @@ test('only the newest refused records are kept', async () => {
   expect([value.length, value.at(-1).reason]).toEqual([16, '40']);
 });
 
-test('unchanged services and checks are not written again, but the time at which the agent ran is', async () => {
+test('unchanged services and checks are not written again', async () => {
   const host = new Host();
   await host.start();
   await host.clock.settleFor(40_000);
@@ -189,9 +189,4 @@ test('unchanged services and checks are not written again, but the time at which
   host.runtime.services.updateTtl('job', 'passing', 'done');
   await host.clock.settleFor(20_000);
   expect(written).toContain('local/rows.state.json');
-  await host.clock.settleFor(600_000);
-  const crashedMs = host.clock.wallMs();
-  host.disk.crash('all');
-  await host.start();
-  expect(host.runtime.lastRanMs).toBeGreaterThanOrEqual(crashedMs - 16_000);
 });

@@ -12,9 +12,8 @@ function ask(checks: Array<Partial<LocalCheck>>, ids: string[], node = 'web-1', 
   local.checks = () => checks as LocalCheck[];
   const callbacks = makeAgentRpcHandlers('web-1', local, neverAsked, {
     gossip: () => null,
-    onPing: () => {},
     token: () => undefined,
-    uptime: { report: () => ({ runningMs: 0 }) },
+    runHistory: () => null,
   });
   return callbacks.calls!['agent.output']!({ node, checks: ids }, peer as typeof server);
 }

@@ -1,143 +1,45 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Evidence, MembershipChange } from '../../../agent/gossip/membership.ts';
 import { ObservationReporter } from '../../../agent/server-client/observation-reporter.ts';
+import { SeenLeaves } from '../../../agent/server-client/seen-leaves.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Observation, Rpc } from '../../../proto/rpc.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
+import { SimDisk } from '../../sim/machine/disk.ts';
+import { SeededRandom } from '../../sim/machine/random.ts';
 
 let clock: VirtualClock;
+let disk: SimDisk;
 let hasLeader: boolean;
-/** Calls wait for it. */
+/** Calls wait until this promise resolves. */
 let election: Promise<void>;
-let reported: Observation[][];
-/** Nodes for whose failure evidence was sent. */
-let evidenceFor: string[];
+let reported: Observation[];
 
 beforeEach(() => {
   clock = new VirtualClock();
+  disk = new SimDisk({ random: new SeededRandom(1) });
   hasLeader = true;
   election = Promise.resolve();
   reported = [];
-  evidenceFor = [];
 });
 
 function make(isServer = false) {
   const call = async (_method: string, { observations = [] }: { observations?: Observation[] }) => {
     if (!hasLeader) throw new ExpectedError('NO_LEADER');
     await election;
-    const ended = observations.filter(({ untilAgoMs }) => untilAgoMs !== null);
-    if (ended.length > 0) reported.push(ended);
-    for (const { node, evidence } of observations) if (evidence !== null) evidenceFor.push(node);
+    reported.push(...observations);
     return {};
   };
   const rpc = { call } as unknown as Rpc;
-  return new ObservationReporter({ clock, rpc, node: 'db', isServer });
+  const leaves = isServer ? new SeenLeaves(disk, 'local') : null;
+  return new ObservationReporter({ clock, rpc, node: 'db', isServer, leaves });
 }
 
-function changeOf(
-  kind: MembershipChange['kind'],
-  name: string,
-  evidence: Evidence | null = null,
-  id = `id-${name}`,
-): MembershipChange {
+function changeOf(kind: MembershipChange['kind'], name: string, evidence: Evidence | null = null) {
   const state = kind === 'failed' ? ('failed' as const) : ('alive' as const);
-  const member = { name, address: { host: '10.0.0.1', port: 8301 }, tags: { id }, state };
+  const member = { name, address: { host: '10.0.0.1', port: 8301 }, tags: { id: `id-${name}` }, state };
   return { kind, member: { ...member, incarnation: 1, sinceMs: 0, vsn: [] }, evidence };
 }
-
-test('an absence without a leader is kept until a leader has accepted it, with its age', async () => {
-  const reporter = make();
-  hasLeader = false;
-  reporter.receive(changeOf('failed', 'web', { reason: 'silence' }));
-  await clock.settleFor(60_000);
-  reporter.receive(changeOf('recovered', 'web'));
-  await clock.settleFor(120_000);
-  expect(reported).toEqual([]);
-  hasLeader = true;
-  await clock.settleFor(15_000);
-  expect(reported).toHaveLength(1);
-  const [absence] = reported[0]!;
-  expect(absence).toMatchObject({ node: 'web', nodeId: 'id-web', evidence: { reason: 'silence' } });
-  expect(absence!.untilAgoMs).toBeGreaterThanOrEqual(120_000);
-  expect(absence!.fromAgoMs - absence!.untilAgoMs!).toBe(60_000);
-  await clock.settleFor(60_000);
-  expect(reported).toHaveLength(1);
-});
-
-test('several absences of one node are reported in order', async () => {
-  const reporter = make();
-  for (let i = 1; i <= 3; i++) {
-    reporter.receive(changeOf('failed', 'web', { verdict: i }));
-    await clock.settleFor(100);
-    reporter.receive(changeOf('recovered', 'web'));
-  }
-  await clock.settleFor(5_000);
-  expect(reported.flat().map(({ evidence }) => evidence)).toEqual([
-    { verdict: 1 },
-    { verdict: 2 },
-    { verdict: 3 },
-  ]);
-});
-
-test('only servers report failures that another agent detected', async () => {
-  for (const isServer of [false, true]) {
-    const reporter = make(isServer);
-    reporter.receive(changeOf('failed', 'web'));
-    await clock.settleFor(1_000);
-    reporter.receive(changeOf('recovered', 'web'));
-  }
-  await clock.settleFor(5_000);
-  expect(reported).toMatchObject([[{ node: 'web', state: 'failed' }]]);
-  expect(evidenceFor).toEqual([]);
-});
-
-test('a server reports a node that left and joined again; a client agent does not', async () => {
-  for (const isServer of [false, true]) {
-    const reporter = make(isServer);
-    reporter.receive(changeOf('left', 'web'));
-    await clock.settleFor(30_000);
-    reporter.receive(changeOf('joined', 'web'));
-    await clock.settleFor(5_000);
-  }
-  expect(reported).toMatchObject([[{ node: 'web', state: 'left', fromAgoMs: 32_000, untilAgoMs: 2_000 }]]);
-});
-
-test('a failed node that an operator declared as left has had one absence', async () => {
-  const reporter = make(true);
-  for (const kind of ['failed', 'left', 'joined'] as const) {
-    reporter.receive(changeOf(kind, 'web'));
-    await clock.settleFor(1_000);
-  }
-  await clock.settleFor(5_000);
-  expect(reported).toMatchObject([[{ node: 'web', state: 'failed' }]]);
-});
-
-test('a node that another one replaced under the same name has not returned', async () => {
-  const reporter = make(true);
-  reporter.receive(changeOf('failed', 'web'));
-  await clock.settleFor(1_000);
-  reporter.receive(changeOf('recovered', 'web', null, 'another id'));
-  await clock.settleFor(5_000);
-  expect(reported).toEqual([]);
-});
-
-test('the age of an absence includes the time in which its report waited for an election', async () => {
-  const reporter = make(true);
-  election = new Promise((resolve) => clock.after(9_000, resolve));
-  reporter.receive(changeOf('failed', 'web'));
-  await clock.settleFor(1_000);
-  reporter.receive(changeOf('recovered', 'web'));
-  await clock.settleFor(10_000);
-  expect(reported.flat()).toMatchObject([{ fromAgoMs: 9_000, untilAgoMs: 8_000 }]);
-});
-
-test('an absence whose start and end arrive together after a pause is not reported', async () => {
-  const reporter = make(true);
-  reporter.receive(changeOf('failed', 'web'));
-  reporter.receive(changeOf('recovered', 'web'));
-  await clock.settleFor(10_000);
-  expect(reported).toEqual([]);
-});
 
 test('evidence is sent at once, and again if no leader got it', async () => {
   const reporter = make();
@@ -146,8 +48,49 @@ test('evidence is sent at once, and again if no leader got it', async () => {
   hasLeader = false;
   reporter.receive(changeOf('failed', 'web-2', { reason: 'timeout' }));
   await clock.settleFor(30_000);
-  expect(evidenceFor).toEqual(['web-1']);
+  expect(reported).toMatchObject([{ node: 'web-1', evidence: { reason: 'timeout' } }]);
   hasLeader = true;
   await clock.settleFor(60_000);
-  expect(evidenceFor).toEqual(['web-1', 'web-2']);
+  expect(reported.map(({ node }) => node)).toEqual(['web-1', 'web-2']);
+});
+
+test.each(['failed', 'left'] as const)('only a server reports a node that others saw as %s', async (kind) => {
+  make(false).receive(changeOf(kind, 'web-1'));
+  make(true).receive(changeOf(kind, 'web-2'));
+  await clock.settleFor(5_000);
+  expect(reported).toMatchObject([{ node: 'web-2', state: kind }]);
+});
+
+test('a failure is no longer reported when the node has returned', async () => {
+  const reporter = make(true);
+  hasLeader = false;
+  reporter.receive(changeOf('failed', 'web'));
+  await clock.settleFor(60_000);
+  reporter.receive(changeOf('recovered', 'web'));
+  hasLeader = true;
+  await clock.settleFor(60_000);
+  expect(reported).toEqual([]);
+});
+
+test('the age of a failure includes the time in which its report waited for an election', async () => {
+  election = new Promise((resolve) => clock.after(9_000, resolve));
+  make(true).receive(changeOf('failed', 'web'));
+  await clock.settleFor(10_000);
+  expect(reported).toMatchObject([{ fromAgoMs: 9_000 }]);
+});
+
+test('a server with a full disk reports a leave after its restart, unless the node has returned', async () => {
+  hasLeader = false;
+  disk.isFull = true;
+  const reporter = make(true);
+  reporter.receive(changeOf('left', 'web/1'));
+  reporter.receive(changeOf('left', 'web-2'));
+  reporter.receive(changeOf('joined', 'web-2'));
+  await clock.settleFor(40_000);
+  reporter.stop();
+  hasLeader = true;
+  make(true);
+  await clock.settleFor(60_000);
+  expect(reported).toMatchObject([{ node: 'web/1', nodeId: 'id-web/1', state: 'left', fromAgoMs: 40_000 }]);
+  expect(await disk.list('local')).toEqual([]);
 });

@@ -101,6 +101,13 @@ function journal(w: World): Request {
 /** The leader writes `node.failed`, `node.evidence` and `node.absence` from these reports. */
 function observe(w: World): Request {
   const [node, observer] = w.random.shuffle(agents);
+  if (w.random.chance(0.3)) {
+    const gap = {
+      ...{ fromAgoMs: 30_000, untilAgoMs: 0, state: w.random.pick(['failed', 'left']) },
+      ...{ reason: 'agent_killed', kill: { signal: 'SIGKILL', outOfMemory: false }, isStartKnown: true },
+    };
+    return request('liveness.reportGaps', { node, nodeId: `id-${node}`, gaps: [gap] });
+  }
   const lastProbe = { address: '192.0.2.1:8301', helpers: [{ name: 's1', result: 'nack' }] };
   const observation = {
     ...{
@@ -110,7 +117,7 @@ function observe(w: World): Request {
       incarnation: 1,
       state: w.random.pick(['failed', 'failed', 'left']),
     },
-    ...{ fromAgoMs: w.random.pick([0, 30_000]), untilAgoMs: w.random.pick([null, null, 0]) },
+    fromAgoMs: w.random.pick([0, 30_000]),
     evidence: { declaredBy: observer, lastProbe, confirmations: [{ from: 's1' }] },
   };
   return request('liveness.observe', { observations: [observation] });

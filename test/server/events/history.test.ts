@@ -196,8 +196,8 @@ test('a late absence counts at its own time, and periods without a leader are li
     node: 'web-1',
     nodeId: 'id-web-1',
     state: 'failed' as const,
-    goneMs: failedMs,
-    returnedMs,
+    goneWallMs: failedMs,
+    returnedWallMs: returnedMs,
     evidence: null,
   };
   harness.commit({ kind: 'node.absence', v: 1, ...absence });

@@ -13,7 +13,6 @@ export function observed(node: string, fields: Partial<Observation> = {}): Obser
     incarnation: 1,
     state: 'failed',
     fromAgoMs: 0,
-    untilAgoMs: null,
     observer: 'db-1',
     evidence: null,
     ...fields,
@@ -28,17 +27,17 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
     clock,
     gossip,
     logger: silent,
-    startedMs: clock.nowMs(),
     hasAccessControl: false,
     limits: {},
     elapsedMs: () => clock.nowMs(),
     state: () => harness.fsm.state,
     propose: async (body) => void harness.commit(body),
-    uptime: async () => ({ runningMs: 0 }),
+    isElectionLogged: () => true,
+    runHistory: async () => ({ recordedForMs: 0, gaps: [] }),
     voters: () => ['s1', 's2', 's3'],
     probe: async (server, { node, nodeId }) => {
       const result = gossip.member(node)?.id === nodeId ? await gossip.ping(node) : 'timeout';
-      return { server, result, observation: null, leaderPeriods: [] };
+      return { server, result, observation: null };
     },
   };
 }

@@ -48,7 +48,7 @@ function lead(overrides: Partial<LivenessContext> = {}): void {
 }
 
 function report(fields: Partial<Observation> & { node: string }): void {
-  void liveness.observe([observed(fields.node, fields)], false);
+  liveness.observe([observed(fields.node, fields)]);
 }
 
 async function propose(body: CommandBody): Promise<void> {
@@ -455,7 +455,7 @@ test.each(['its call', 'a report'])(
     lead();
     results['web-1'] = ['timeout', 'answered', 'answered'];
     if (sign === 'its call') void liveness.ensureNode(identityOf('web-1'));
-    else report({ node: 'web-1', untilAgoMs: 0 });
+    else report({ node: 'web-1', state: 'alive' });
     await clock.settleFor(90_000);
     expect(proposed).toEqual(['node.alive']);
   },
@@ -537,7 +537,7 @@ function leadWithAccessControl(): void {
   harness.alive('web-1');
   harness.journal('web-1', [put(1, checkOf('disk'))]);
   gossip.setMember('web-1');
-  lead({ hasAccessControl: true, uptime: () => Promise.reject(new ExpectedError('NOT_FOUND')) });
+  lead({ hasAccessControl: true, runHistory: () => Promise.reject(new ExpectedError('NOT_FOUND')) });
 }
 
 test.each([

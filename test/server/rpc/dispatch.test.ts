@@ -84,7 +84,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'agent.token': [servers, {}],
   'agent.keyring': [servers, { node, operation: 'list', key: '', version: 0 }],
   'keyring.run': [managers, { operation: 'install', key: '' }],
-  'agent.uptime': [servers, { node }],
+  'agent.runHistory': [servers, member],
   'agent.values': [ownNode, { node, check: 'serfHealth' }],
   'fleet.indexes': [ownNode, member],
   'fleet.list': [operators, {}],
@@ -147,7 +147,8 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'lists.problems': [[...readers, 'agent', 'otherAgent', 'posingAgent'], problemQuery()],
   'lists.services': [validTokens, listQuery()],
   'liveness.observe': [ownNode, { observations: [observed('x', { observer: node })] }],
-  'liveness.probe': [servers, { ...member, ping: null }],
+  'liveness.probe': [servers, { ...member, ping: { host: '127.0.0.1', port: 1 } }],
+  'liveness.reportGaps': [ownNode, { ...member, gaps: [] }],
   'node.claim': [anyone, { claim, isVerified: false }],
   'node.testPorts': [
     ownNode,

@@ -32,7 +32,7 @@ test('a host that is gone must be logged in time, and must not recover while it 
 test('a host that stops while it is cut off must be in the log, as failed or as left', () => {
   const history = new NodeHistory('web');
   history.cutOff.set(true, 10_000);
-  history.left('left', 30_000);
+  history.left('stop', 30_000);
   expect(history.compare([joined, failed(20_000)], 60_000)).toBe('');
   expect(history.compare([joined], 60_000)).toContain('does not have it');
 });
@@ -45,7 +45,7 @@ test.each([
   ['nor does it replace one that is missing during a cut', [95, 200], [205], 'does not have it'],
 ])('%s', (_, cutSeconds, loggedSeconds, difference) => {
   const history = new NodeHistory('web');
-  history.left('failed', 100_000);
+  history.left('kill', 100_000);
   history.returned(130_000);
   for (const second of cutSeconds) {
     history.cutOff.set(true, second * 1_000);

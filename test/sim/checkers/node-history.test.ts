@@ -42,7 +42,7 @@ test('a check that was removed later must be in the event log', () => {
 
 test('a result from the time when the agent leaves may be missing until the host returns', () => {
   const history = startedHost();
-  history.left('left', 30_000);
+  history.left('stop', 30_000);
   history.ran('queue', 'critical', 31_500);
   expect(history.compare([joined, queueAdded, left], 40_000)).toBe('');
   history.returned(50_000);
@@ -59,19 +59,19 @@ test('a result that was replaced before the servers had the checks of the host m
 
 test('an absence that ended before the node joined the catalog may be missing, a later one may not', () => {
   const history = startedHost();
-  history.left('left', 3_000);
+  history.left('stop', 3_000);
   history.returned(20_000);
   const joinedLate = event(21_000, 'node.joined', ['', 'alive']);
   const addedLate = event(22_000, 'check.added', ['', 'passing'], 'queue');
   expect(history.compare([joinedLate, addedLate], 40_000)).toBe('');
-  history.left('left', 50_000);
+  history.left('stop', 50_000);
   history.returned(60_000);
   expect(history.compare([joinedLate, addedLate], 70_000)).toContain('left at 50.000 s');
 });
 
 test('an agent that stopped right after it joined may have sent no checks', () => {
   const history = startedHost();
-  history.left('failed', 1_300);
+  history.left('kill', 1_300);
   expect(history.compare([joined], 10_000)).toBe('');
   expect(startedHost().compare([joined], 10_000)).toContain('queue was passing');
 });

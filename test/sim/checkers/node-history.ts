@@ -10,13 +10,21 @@ import { type Period, Periods } from './periods.ts';
 
 export interface Absence extends Period {
   readonly kind: 'failed' | 'left';
+  /** Why the agent ceased to run. `kill` is also a loss of power, and `error` is an exit of the agent by itself. */
+  readonly cause: 'stop' | 'kill' | 'pause' | 'error';
+  /** The host booted before the agent ran again. */
+  hasBooted: boolean;
 }
 
 /** A failure may be logged this long after its end: the last attempts to reach the host must time out first. */
-const verdictMs = 10_000;
+export const verdictMs = 10_000;
 
 /** An absence of this length must be in the event log: time for failure detection, confirmation and the leader's proposal. */
 const detectedMs = { failed: 20_000, left: 5_000 } as const;
+/** The same for an agent that was killed, and that has reported the gap after its next start. */
+const killedMs = 8_000;
+/** A crash is dated by the agent's last save, which can be this long before the crash. */
+export const saveIntervalMs = 5_100;
 
 interface Result {
   readonly status: string;
@@ -30,6 +38,8 @@ export class NodeHistory {
   readonly cutOff = new Periods();
   /** The servers had a quorum, and no message of this host could get to them, not even through other hosts. */
   readonly gone = new Periods();
+  /** The network had a fault somewhere, or a disk was full. The reason of an absence may then be unknown. */
+  readonly disturbed = new Periods();
   /** Rises with each change of `statuses`. */
   changes = 0;
   /** Results of each check in order, without repetitions. */
@@ -47,9 +57,16 @@ export class NodeHistory {
     this.name = name;
   }
 
-  left(kind: Absence['kind'], nowMs: number): void {
+  left(cause: Absence['cause'], nowMs: number): void {
     if (this.absences.at(-1)?.untilMs === Number.POSITIVE_INFINITY) return;
-    this.absences.push({ kind, fromMs: nowMs, untilMs: Number.POSITIVE_INFINITY });
+    const kind = cause === 'stop' ? 'left' : 'failed';
+    this.absences.push({ kind, cause, hasBooted: false, fromMs: nowMs, untilMs: Number.POSITIVE_INFINITY });
+  }
+
+  /** The host has booted while the agent was absent. */
+  booted(): void {
+    const last = this.absences.at(-1);
+    if (last?.untilMs === Number.POSITIVE_INFINITY) last.hasBooted = true;
   }
 
   returned(nowMs: number): void {
@@ -115,7 +132,10 @@ export class NodeHistory {
     for (const event of events) {
       const { Kind, To, Offset } = event;
       if (Kind !== 'node.failed' && Kind !== 'node.left') continue;
-      const absence = [...missing].findLast(({ kind, fromMs }) => kind === To && fromMs <= timeOf(event) + 1);
+      const begun = [...missing].filter(({ kind, fromMs }) => kind === To && fromMs <= timeOf(event) + 1);
+      // An absence that is logged afterwards need not be the last one.
+      const absence =
+        (event.Cause === 'late' && begun.find((each) => endsWith(each, event, events))) || begun.at(-1);
       const isOfCut = To === 'failed' && this.cutOff.list.some((cut) => explains(cut, event));
       if (isOfCut && (absence === undefined || !explains(absence, event))) continue;
       if (absence === undefined) return `event ${Offset} says that ${this.name} ${To}, but it did not`;
@@ -126,8 +146,7 @@ export class NodeHistory {
       // The servers see one failure, from the start of the cut on, whatever the host does meanwhile.
       const isCutOff = this.cutOff.overlaps(fromMs - verdictMs, fromMs + 1_000);
       if (isCutOff && isAbsentDuring(events, absence)) continue;
-      const neededMs = detectedMs[isCutOff ? 'failed' : kind];
-      if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < neededMs) continue;
+      if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < loggedFromMs(absence)) continue;
       // A short return may be missing too. The event log then has two absences as one.
       const before = this.absences[this.absences.indexOf(absence) - 1];
       if (before !== undefined && !missing.has(before) && fromMs - before.untilMs < detectedMs.left) continue;
@@ -171,6 +190,19 @@ export class NodeHistory {
   }
 }
 
+/** Whether the return that follows this exit in the log was observed when the absence ended. */
+function endsWith({ untilMs }: Absence, exit: HealthEvent, events: readonly HealthEvent[]): boolean {
+  const next = events.find(({ Offset }) => Offset === exit.Offset + 1);
+  return next?.Cause === 'late' && Math.abs(timesOf(next)[1]! - untilMs) < 1_000;
+}
+
+/** The length from which an absence must be in the event log. */
+function loggedFromMs({ kind, cause, hasBooted, untilMs }: Absence): number {
+  if (untilMs === Number.POSITIVE_INFINITY) return detectedMs[kind];
+  if (hasBooted) return 0;
+  return cause === 'kill' ? killedMs : detectedMs[kind];
+}
+
 /** Whether the log has the node as absent at some time of this period, or because of it. */
 function isAbsentDuring(events: readonly HealthEvent[], { fromMs, untilMs }: Period): boolean {
   const states = events.filter(({ Kind }) => isNodeState(Kind));
@@ -182,11 +214,15 @@ function isAbsentDuring(events: readonly HealthEvent[], { fromMs, untilMs }: Per
 }
 
 /** Whether a failure was observed or logged in this period or right after it. */
-export function explains({ fromMs, untilMs }: Period, event: HealthEvent): boolean {
+export function explains(period: Period | Absence, event: HealthEvent): boolean {
+  const { untilMs } = period;
+  const isCrash = 'cause' in period && period.cause === 'kill' && event.Cause === 'late';
+  const fromMs = period.fromMs - (isCrash ? saveIntervalMs : 0);
   return timesOf(event).some((atMs) => fromMs <= atMs + 1 && atMs <= untilMs + verdictMs);
 }
 
-function timesOf(event: HealthEvent): number[] {
+/** When the event was logged and when it was observed, in virtual milliseconds. */
+export function timesOf(event: HealthEvent): number[] {
   return [timeOf(event), Date.parse(event.ObservedAt || event.Time) - wallStartMs];
 }
 

@@ -31,6 +31,8 @@ export class SimHost {
   #site: string;
   /** Number of processes that were started on this host. */
   starts = 0;
+  /** Number of times that the host has booted after it was off. */
+  boots = 0;
   /** A disk error was injected while the current process runs. */
   hasDiskFault = false;
   readonly #environment: SimEnvironment;
@@ -77,6 +79,7 @@ export class SimHost {
   /** Starts a process, and the host if it has no power. */
   boot(): VirtualProcess {
     assert(this.#process === null, `${this.name} has a process already`);
+    if (!this.#powered) this.boots += 1;
     this.#powered = true;
     this.#environment.network.power(this.site, true);
     this.starts += 1;

@@ -39,6 +39,7 @@ export function agentPorts(options: AgentPortsOptions): AgentHost {
     clock: process,
     random,
     disk,
+    bootId: `${host.name} ${host.boots}`,
     network: tcp.ofProcess(host, process),
     defer,
     checkHost: checkHost(options),

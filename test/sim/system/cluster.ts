@@ -197,7 +197,10 @@ export class WholeSystem {
     this.referenceLog.applied(subscriber.name, [event]);
     if (this.referenceLog.last === last) return;
     const { Offset, Kind, Node, Check, From, To, Time } = event;
-    this.note(`  event ${Offset} of ${Time.slice(14, -1)}: ${Kind} ${Node} ${Check} "${From}" → "${To}"`);
+    const why = To === 'alive' && event.Evidence !== null ? ` ${JSON.stringify(event.Evidence)}` : '';
+    this.note(
+      `  event ${Offset} of ${Time.slice(14, -1)}: ${Kind} ${Node} ${Check} "${From}" → "${To}"${why}`,
+    );
     if (Kind !== 'node.failed') return;
     const history = this.hosts.flatMap(({ histories }) => histories).find(({ name }) => name === Node);
     const text = history === undefined ? '' : falseFailure(history, event);

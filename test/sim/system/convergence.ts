@@ -2,6 +2,7 @@
 import { isExpected } from '../../../proto/errors.ts';
 import type { CatalogRows } from '../../../proto/rpc.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import { wrongReason } from '../checkers/absence-reasons.ts';
 import { missedFailure } from '../checkers/liveness.ts';
 import type { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
@@ -45,7 +46,8 @@ export async function stateDifference(system: WholeSystem): Promise<string> {
   for (const history of hosts.flatMap((host) => host.histories)) {
     const difference =
       history.compare(referenceLog.events, clock.nowMs()) ||
-      missedFailure(history, referenceLog.events, clock.nowMs());
+      missedFailure(history, referenceLog.events, clock.nowMs()) ||
+      wrongReason(history, referenceLog.events);
     if (difference !== '') return difference;
   }
   return '';

@@ -48,6 +48,8 @@ export class SystemFaults {
   readonly #endings = new Set<() => void>();
   /** The hosts that lasting faults have affected since the last `heal`; null without such a fault. */
   #affected: SystemHost[] | null = null;
+  /** The number of orderly stops so far. With every second stop, the host shuts down too. */
+  #stops = 0;
 
   /** `kinds`: injects only these kinds, so that the run of a seed stays the same when new kinds are added. Default: all. */
   constructor(system: WholeSystem, kinds = systemFaultKinds) {
@@ -107,7 +109,9 @@ export class SystemFaults {
   stopHost(): string | null {
     const host = this.#pick((each) => !each.isServer && this.#canEnd(each));
     if (host === null) return null;
-    host.stop();
+    this.#stops += 1;
+    if (this.#stops % 2 === 0) host.shutDown();
+    else host.stop();
     return `${host.name} stops`;
   }
 

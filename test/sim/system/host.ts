@@ -66,6 +66,8 @@ export class SystemHost {
   #agent: Agent | null = null;
   #api: HttpContext | null = null;
   #stopping = false;
+  /** `host.boots` at the last start of the agent. */
+  #boots = 0;
   #apiEnd = new AbortController();
 
   constructor(ports: SystemHostPorts) {
@@ -107,6 +109,8 @@ export class SystemHost {
 
   start(): void {
     const process = this.host.boot();
+    if (this.host.boots !== this.#boots) this.history.booted();
+    this.#boots = this.host.boots;
     this.#stopping = false;
     this.isRestarting = false;
     this.#api = null;
@@ -126,11 +130,17 @@ export class SystemHost {
     const { starts } = host;
     this.#stopping = true;
     this.history.unsentRecords = this.api?.journalLength() ?? 0;
-    this.history.left('left', clock.nowMs());
+    this.history.left('stop', clock.nowMs());
     const ended = this.#agent?.stop() ?? Promise.resolve();
     void ended.then(() => {
       if (host.up && host.starts === starts) host.kill();
     });
+  }
+
+  /** The agent stops in order because its host shuts down. The next start has another boot id. */
+  shutDown(): void {
+    this.stop();
+    this.host.boots += 1;
   }
 
   /** Kills the process, or cuts the power, so that the disk loses unsynced writes. */
@@ -138,13 +148,13 @@ export class SystemHost {
     this.history.unsentRecords = this.api?.journalLength() ?? 0;
     if (how === 'kill') this.host.kill();
     else this.host.crash('all');
-    if (!this.#stopping) this.history.left('failed', this.#ports.clock.nowMs());
+    if (!this.#stopping) this.history.left('kill', this.#ports.clock.nowMs());
   }
 
   /** SIGSTOP. */
   pause(): void {
     this.host.pause();
-    this.history.left('failed', this.#ports.clock.nowMs());
+    this.history.left('pause', this.#ports.clock.nowMs());
   }
 
   resume(): void {
@@ -168,7 +178,7 @@ export class SystemHost {
   /** The agent ends by itself. */
   #fail(): void {
     this.isRestarting = true;
-    if (!this.#stopping) this.history.left('failed', this.#ports.clock.nowMs());
+    if (!this.#stopping) this.history.left('error', this.#ports.clock.nowMs());
     this.#stopping = true;
   }
 

@@ -43,6 +43,8 @@ export class Truth {
   #recordHosts(): void {
     const { hosts, servers, clock } = this.#system;
     const quorum = this.#undisturbedQuorum();
+    const isDisturbed =
+      this.#system.network.firewall.rules.length > 0 || hosts.some(({ host }) => host.disk.isFull);
     const connected = new Set(quorum);
     // Even a link in one direction carries the refutation of a suspicion.
     for (const near of connected)
@@ -53,6 +55,7 @@ export class Truth {
       for (const history of host.histories) {
         const isCurrent = history === host.history;
         history.cutOff.set(isCurrent && isCutOff, clock.nowMs());
+        history.disturbed.set(isDisturbed, clock.nowMs());
         history.gone.set(quorum.length > 0 && !(isCurrent && connected.has(host)), clock.nowMs());
       }
     }

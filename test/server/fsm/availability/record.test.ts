@@ -168,8 +168,8 @@ test('an absence that is logged late is down time, and the rest of the time with
     kind: 'node.absence',
     v: 1,
     ...absence,
-    goneMs: lostMs + 100_000,
-    returnedMs: lostMs + 250_000,
+    goneWallMs: lostMs + 100_000,
+    returnedWallMs: lostMs + 250_000,
   });
   for (const spans of [cluster.spans(), cluster.spans('web-1', 'node')])
     expect(spans).toEqual(['passing 60', 'unknown 100', 'critical 150', 'unknown 50', 'passing 30']);

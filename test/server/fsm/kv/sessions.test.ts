@@ -144,8 +144,8 @@ test('a failure that is written late ends only the sessions from before it', () 
     node,
     nodeId,
     state: 'failed',
-    goneMs,
-    returnedMs: goneMs + 500,
+    goneWallMs: goneMs,
+    returnedWallMs: goneMs + 500,
     evidence: null,
   });
   expect(harness.ends()).toEqual(['before probe (node.failed)']);

@@ -1,0 +1,189 @@
+/**
+ * The agent's record of the gaps in which it did not run: it was stopped, killed or paused, or its host was off. Only the agent can
+ * tell such a gap from a broken network. The leader asks for the record to say why a returning host was gone, and the agent reports
+ * each long gap, because the event log lacks an absence that happened while the servers had no leader.
+ */
+import type { Clock } from '../../proto/host.ts';
+import type { Rpc } from '../../proto/rpc.ts';
+import type { AbsenceReason, ProcessKill } from '../../proto/schema/absence.ts';
+import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
+import { every } from '../../proto/tasks.ts';
+import type { RunFile } from './run-file.ts';
+
+/** How a run ended: the agent left the cluster, stopped in order without leaving, or exited because of an error. */
+export type RunEnd = 'left' | 'stopped' | 'error';
+
+/** The content of the file. All ages count from the moment of `savedMs`. */
+export interface SavedRun {
+  readonly node: string;
+  readonly nodeId: string;
+  readonly bootId: string | null;
+  /** The last moment at which the agent is known to have run, on both clocks. The monotonic clock restarts at a boot. */
+  readonly savedMs: number;
+  readonly savedWallMs: number;
+  /** Null while the agent runs, and therefore also after a crash. */
+  readonly end: RunEnd | null;
+  readonly recordedForMs: number;
+  readonly gaps: ReadonlyArray<RunGap & { readonly isUnsent: boolean }>;
+}
+
+export interface RunHistoryOptions {
+  readonly clock: Clock;
+  readonly file: RunFile<SavedRun>;
+  readonly node: string;
+  readonly nodeId: string;
+  /** The id that the kernel chose when the host booted; null if the system has none. */
+  readonly bootId: string | null;
+  readonly previousKill: ProcessKill | null;
+}
+
+interface Gap extends Omit<RunGap, 'fromAgoMs' | 'untilAgoMs'> {
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** True until a leader has accepted the gap. Always false for a gap that is too short to report. */
+  isUnsent: boolean;
+}
+
+/** How often the agent saves that it still runs. A crash is dated by the last save, so up to 5 s too early. */
+const saveIntervalMs = 5_000;
+/**
+ * The shortest gaps that are reported if the host has not booted. A killed agent that systemd restarts after 2 s has a gap of up to 7 s,
+ * and is not reported. A pause of 20 s may be measured as 19 s.
+ */
+const reportedMsMin = { left: 5_000, failed: 8_000, paused: 19_000 } as const;
+/** Shorter pauses are common on a busy host, and are too short to make the servers log a failure. */
+const pauseMsMin = 2_000;
+/** How long after its end a gap is reported. By then the leader has logged the absence if the leader noticed the absence itself. */
+const reportDelayMs = 10_000;
+const gapsMax = 32;
+
+export class RunHistory {
+  readonly #options: RunHistoryOptions;
+  readonly #stopping = new AbortController();
+  /** Oldest first. */
+  #gaps: Gap[] = [];
+  /** `#gaps` has every gap since this time. */
+  #recordedSinceMs: number;
+  #ending: Promise<void> | null = null;
+
+  /** Begins a run. Create the history when gossip has started, because other members can reach the agent from then on. */
+  constructor(options: RunHistoryOptions) {
+    const { clock, file, node, nodeId } = options;
+    this.#options = options;
+    this.#recordedSinceMs = clock.nowMs();
+    // With another name or id, the host was renamed or the data directory is a copy, so the saved runs are those of another node.
+    if (file.found?.run.node === node && file.found.run.nodeId === nodeId) this.#continue(file.found);
+    const { signal } = this.#stopping;
+    void every({ clock, signal, intervalMs: saveIntervalMs, firstMs: 0 }, () => this.#save(null));
+  }
+
+  /** Reports long gaps until the run ends. A gap stays in the file, and is sent again, until a leader has accepted it. */
+  startReports(rpc: Pick<Rpc, 'call'>): void {
+    const { clock } = this.#options;
+    void every({ clock, signal: this.#stopping.signal, intervalMs: saveIntervalMs }, () => this.#send(rpc));
+  }
+
+  /** Records a pause that has just ended. Only the gossip thread can measure a pause: a blocked main thread is not an absence. */
+  notePause(pauseMs: number): void {
+    if (pauseMs < pauseMsMin) return;
+    const untilMs = this.#options.clock.nowMs();
+    this.#add({
+      fromMs: untilMs - pauseMs,
+      untilMs,
+      state: 'failed',
+      reason: 'paused',
+      kill: null,
+      isStartKnown: true,
+      isUnsent: pauseMs >= reportedMsMin.paused,
+    });
+  }
+
+  report(): RunReport {
+    const recordedForMs = Math.round(this.#options.clock.nowMs() - this.#recordedSinceMs);
+    return { recordedForMs, gaps: this.#gaps.map((gap) => this.#withAges(gap)) };
+  }
+
+  /** Ends the run, and resolves when that is on disk or could not be written. Only the first call counts. */
+  async end(end: RunEnd): Promise<void> {
+    this.#stopping.abort();
+    this.#ending ??= this.#save(end);
+    await this.#ending;
+  }
+
+  /** Takes over the gaps of the previous run, and adds the gap between that run and this run. */
+  #continue({ run, isOutdated }: NonNullable<RunFile<SavedRun>['found']>): void {
+    const { clock, bootId, previousKill } = this.#options;
+    const nowMs = clock.nowMs();
+    const hasBooted = bootId === null || run.bootId === null ? null : bootId !== run.bootId;
+    // The wall clock may be set at any time, so it is used only when the monotonic clock may have restarted.
+    const elapsedMs = hasBooted === false ? nowMs - run.savedMs : clock.wallMs() - run.savedWallMs;
+    const fromMs = nowMs - Math.max(0, elapsedMs);
+    this.#recordedSinceMs = fromMs - run.recordedForMs;
+    // Without the time of the save, the earlier gaps have no times either.
+    if (elapsedMs < 0) this.#recordedSinceMs = nowMs;
+    else
+      this.#gaps = run.gaps.map(({ fromAgoMs, untilAgoMs, ...gap }) => ({
+        ...gap,
+        fromMs: fromMs - fromAgoMs,
+        untilMs: fromMs - untilAgoMs,
+      }));
+    const state = run.end === 'left' ? 'left' : 'failed';
+    const reason = isOutdated || hasBooted === null ? null : reasonOf(run.end, hasBooted);
+    this.#add({
+      fromMs,
+      untilMs: nowMs,
+      state,
+      reason,
+      kill: reason === 'agent_killed' ? previousKill : null,
+      isStartKnown: !isOutdated && elapsedMs >= 0,
+      isUnsent: hasBooted === true || elapsedMs >= reportedMsMin[state],
+    });
+  }
+
+  #add(gap: Gap): void {
+    this.#gaps.push(gap);
+    if (this.#gaps.length <= gapsMax) return;
+    // Many short pauses must not push out a gap that no leader has seen yet.
+    const oldestSent = this.#gaps.findIndex(({ isUnsent }) => !isUnsent);
+    const [dropped] = this.#gaps.splice(Math.max(0, oldestSent), 1);
+    this.#recordedSinceMs = Math.max(this.#recordedSinceMs, dropped!.untilMs);
+  }
+
+  #withAges({ fromMs, untilMs, isUnsent: _, ...gap }: Gap): RunGap {
+    const nowMs = this.#options.clock.nowMs();
+    return { ...gap, fromAgoMs: Math.round(nowMs - fromMs), untilAgoMs: Math.round(nowMs - untilMs) };
+  }
+
+  #save(end: RunEnd | null): Promise<void> {
+    const { clock, file, node, nodeId, bootId } = this.#options;
+    return file.save({
+      node,
+      nodeId,
+      bootId,
+      savedMs: clock.nowMs(),
+      savedWallMs: clock.wallMs(),
+      end,
+      recordedForMs: clock.nowMs() - this.#recordedSinceMs,
+      gaps: this.#gaps.map((gap) => ({ ...this.#withAges(gap), isUnsent: gap.isUnsent })),
+    });
+  }
+
+  async #send(rpc: Pick<Rpc, 'call'>): Promise<void> {
+    const { clock, node, nodeId } = this.#options;
+    const due = this.#gaps.filter(
+      ({ isUnsent, untilMs }) => isUnsent && clock.nowMs() - untilMs >= reportDelayMs,
+    );
+    if (due.length === 0) return;
+    // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another call waits first.
+    await rpc.call('leader.time', {});
+    await rpc.call('liveness.reportGaps', { node, nodeId, gaps: due.map((gap) => this.#withAges(gap)) });
+    for (const gap of due) gap.isUnsent = false;
+  }
+}
+
+/** Null if the agent exited with an error and the host booted later, because nothing tells whether the host shut down in order. */
+function reasonOf(end: RunEnd | null, hasBooted: boolean): Exclude<AbsenceReason, 'unreachable'> | null {
+  if (end === 'left' || end === 'stopped') return hasBooted ? 'host_rebooted' : 'agent_restarted';
+  if (!hasBooted) return 'agent_killed';
+  return end === null ? 'host_crashed' : null;
+}

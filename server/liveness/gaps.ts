@@ -1,0 +1,101 @@
+/**
+ * Compares the gaps that an agent reports about itself (`agent/server-client/run-history.ts`) with the event log. A gap explains an
+ * absence that a leader has logged, or becomes a new absence if no leader has noticed the gap.
+ */
+import type { AbsenceEvidence } from '../../proto/schema/absence.ts';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
+import { serfHealth } from '../../proto/schema/constants.ts';
+import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
+import type { CommandBody } from '../fsm/command.ts';
+import type { State } from '../fsm/state.ts';
+import { isReturnRecorded, lateExitMs } from '../fsm/tables/node-exits.ts';
+import { wallMsOf } from './observation.ts';
+
+type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless'>;
+
+/**
+ * A leader logs a host that is gone within this time. If an agent says that it was gone for 3 days in which leaders logged nothing, then
+ * the start of the gap is wrong: the disk was read-only, the data directory is from a backup, or the clock was wrong.
+ */
+const noticedMs = 120_000;
+/** A leader logs a return within this time. A host that stays absent for longer after its agent has started has a second problem. */
+const returnMs = 60_000;
+/** An age is too small by the time that its message took. */
+const transitMs = 1_000;
+
+/**
+ * Says why a returning node was gone, and for how long. Returns null when that is not certain, such as for a host that was first cut
+ * off by the network and then rebooted. `wallMs` is the time at which the leader received the report.
+ */
+export function explainReturn(
+  log: Log,
+  node: string,
+  { gaps, recordedForMs }: RunReport,
+  wallMs: number,
+): AbsenceEvidence | null {
+  const absence = log.nodeExits.get(node)?.current;
+  if (absence == null) return null;
+  const exitAgoMs = wallMs - absence.goneWallMs;
+  const overlapping = gaps.filter(({ untilAgoMs }) => untilAgoMs <= exitAgoMs + lateExitMs);
+  if (overlapping.length === 0) {
+    const isCertain = exitAgoMs >= 0 && recordedForMs > exitAgoMs + lateExitMs;
+    return isCertain ? { Absence: 'unreachable', AbsentMs: Math.round(exitAgoMs) } : null;
+  }
+  // The gap in which the node went away. More gaps follow if the agent ran only briefly, and no leader saw it run.
+  const first = overlapping.findLast(({ fromAgoMs }) => fromAgoMs + transitMs >= exitAgoMs);
+  if (first === undefined || !isStartCredible(log, first, absence.goneWallMs, wallMs)) return null;
+  if (absence.state === 'left' && first.state !== 'left') return null;
+  const ranUnseenMs = overlapping
+    .slice(overlapping.indexOf(first))
+    .map(({ untilAgoMs }, at, all) =>
+      timeWithLeaderMs(log, wallMs - untilAgoMs, wallMs - (all[at + 1]?.fromAgoMs ?? 0)),
+    )
+    .reduce((sum, each) => sum + each);
+  if (ranUnseenMs > returnMs) return null;
+  return evidenceOf({ ...first, untilAgoMs: overlapping.at(-1)!.untilAgoMs });
+}
+
+/** The command that adds a gap of an alive node to the event log. Returns null if the log already has the gap, or should not have it. */
+export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, wallMs: number): CommandBody | null {
+  const { name: node, id: nodeId } = row;
+  const goneWallMs = wallMsOf(gap.fromAgoMs, wallMs);
+  const returnedWallMs = wallMsOf(gap.untilAgoMs, wallMs);
+  if (isReturnRecorded(log, node, returnedWallMs) || isBeforeJoin(log, node, returnedWallMs)) return null;
+  const command = { kind: 'node.absence', v: 1, node, nodeId, state: gap.state, returnedWallMs } as const;
+  if (isStartCredible(log, gap, returnedWallMs, wallMs))
+    return { ...command, goneWallMs, evidence: { ...evidenceOf(gap) } };
+  // Without a start, the gap may have been a quick restart. It is logged only if there was no leader that could have noticed more.
+  const wasLeaderless = log.leaderless.some(
+    ([fromWallMs, untilWallMs]) => fromWallMs <= returnedWallMs && untilWallMs >= returnedWallMs - noticedMs,
+  );
+  return wasLeaderless ? { ...command, goneWallMs: returnedWallMs, evidence: null } : null;
+}
+
+function evidenceOf({ reason, kill, fromAgoMs, untilAgoMs }: RunGap): AbsenceEvidence {
+  return {
+    ...(reason !== null && { Absence: reason }),
+    AbsentMs: fromAgoMs - untilAgoMs,
+    ...(kill !== null && { Signal: kill.signal }),
+    ...(kill?.outOfMemory === true && { OutOfMemory: true }),
+  };
+}
+
+/** Whether the gap can have begun when the agent says, although the log has the node as alive until `aliveUntilWallMs`. */
+function isStartCredible(log: Log, gap: RunGap, aliveUntilWallMs: number, wallMs: number): boolean {
+  // A pause is measured within one process. And a single server remains the leader during its own pause, however long.
+  if (gap.reason === 'paused') return true;
+  return gap.isStartKnown && timeWithLeaderMs(log, wallMs - gap.fromAgoMs, aliveUntilWallMs) <= noticedMs;
+}
+
+/** A node that was removed from the catalog, and has joined again, has lost its earlier absences. Their gaps must not be logged twice. */
+function isBeforeJoin({ catalog, nodeExits }: Log, node: string, returnedWallMs: number): boolean {
+  const joinedWallMs = Date.parse(catalog.check(node, serfHealth)?.lastChange ?? '');
+  return !nodeExits.has(node) && returnedWallMs <= joinedWallMs + transitMs;
+}
+
+function timeWithLeaderMs({ leaderless }: Log, fromWallMs: number, untilWallMs: number): number {
+  let totalMs = untilWallMs - fromWallMs;
+  for (const [lostWallMs, electedWallMs] of leaderless)
+    totalMs -= Math.max(0, Math.min(untilWallMs, electedWallMs) - Math.max(fromWallMs, lostWallMs));
+  return totalMs;
+}

@@ -1,0 +1,60 @@
+/** Compares what each `node.recovered` and `node.joined` says about an absence, its reason and its duration, with what happened. */
+import type { AbsenceEvidence, AbsenceReason } from '../../../proto/schema/absence.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import {
+  type Absence,
+  isNodeState,
+  type NodeHistory,
+  saveIntervalMs,
+  timesOf,
+  verdictMs,
+} from './node-history.ts';
+
+/** A pause is measured from the next timer of gossip, so up to this much too short. */
+const timerMs = 1_000;
+/** An agent that finds no server waits up to this long before it starts gossip, and only then is the agent back. */
+const startMs = 6_000;
+/** Agents do not record shorter pauses. */
+const pauseMsMin = 2_000 + timerMs;
+
+/** The first return of the node whose evidence is wrong, or is missing although nothing was in the way; '' if there is none. */
+export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]): string {
+  const states = events.filter(({ Node, Kind }) => Node === history.name && isNodeState(Kind));
+  for (const [index, event] of states.entries()) {
+    const exit = states[index - 1];
+    if (event.To !== 'alive' || exit === undefined || exit.Kind === 'node.reaped') continue;
+    const [goneMs, returnedMs] = [Math.min(...timesOf(exit)), Math.min(...timesOf(event))];
+    const evidence = (event.Evidence ?? {}) as AbsenceEvidence;
+    const absences = history.absences.filter(
+      ({ fromMs, untilMs }) => fromMs <= returnedMs && untilMs >= goneMs - verdictMs,
+    );
+    const isClear = absences.length === 1 && !history.disturbed.overlaps(goneMs - 30_000, timesOf(event)[0]!);
+    const isRight =
+      evidence.AbsentMs === undefined
+        ? evidence.Absence === undefined && !isClear
+        : evidence.Absence === 'unreachable'
+          ? absences.every((absence) => absence.untilMs < goneMs || isShortPause(absence))
+          : absences.some((first, at) => absences.slice(at).some((last) => fits(evidence, first, last)));
+    if (!isRight)
+      return `event ${event.Offset} says ${JSON.stringify(evidence)} about ${history.name}, but its absences were ${JSON.stringify(absences)}`;
+  }
+  return '';
+}
+
+function isShortPause({ cause, fromMs, untilMs }: Absence): boolean {
+  return cause === 'pause' && untilMs - fromMs < pauseMsMin;
+}
+
+/** Whether the evidence describes the time from the start of `first` to the end of `last`. */
+function fits({ Absence, AbsentMs = 0 }: AbsenceEvidence, first: Absence, last: Absence): boolean {
+  const excessMs = AbsentMs - (last.untilMs - first.fromMs);
+  const earlyMs = first.cause === 'kill' ? saveIntervalMs : 0;
+  return Absence === trueReason(first) && excessMs >= -timerMs && excessMs <= earlyMs + startMs;
+}
+
+function trueReason({ cause, hasBooted }: Absence): AbsenceReason | undefined {
+  if (cause === 'pause') return 'paused';
+  if (cause === 'stop') return hasBooted ? 'host_rebooted' : 'agent_restarted';
+  if (!hasBooted) return 'agent_killed';
+  return cause === 'kill' ? 'host_crashed' : undefined;
+}
