@@ -9,7 +9,7 @@ import { runCheck, setMaintenance } from '../local/remote-work.ts';
 import type { NodeIdCheck } from './node-id-check.ts';
 import type { RunHistory } from './run-history.ts';
 
-/** Limit for all outputs in a response. For the checks that are left out, the server uses the output in the catalog. */
+/** The size limit for all outputs in one response. For the checks that are left out, the server uses the output in the catalog. */
 const outputBytesMax = 1_048_576;
 
 interface CallbackPorts {
@@ -62,7 +62,7 @@ export function makeAgentRpcHandlers(
         return runKeyOperation(gossip(), params, peer.node);
       },
       'node.claim': async ({ claim, isVerified }) => nodeId.answer(claim, isVerified),
-      // The other side gets this token with every call anyway.
+      // Answering reveals nothing new: the server gets this token with every call of the agent anyway.
       'agent.token': async () => ({ secret: token() ?? '' }),
     },
   };

@@ -1,4 +1,4 @@
-/** Connects this agent to the servers, and sends them what it knows. */
+/** Connects this agent to the servers, and starts sending them its checks, its own absences and the failures of other nodes. */
 
 import { isExpected } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
@@ -16,7 +16,7 @@ import type { LocalParts } from './local.ts';
 
 export interface ServerConnection {
   readonly rpc: Rpc;
-  /** Null on a server, which is called without a socket. */
+  /** The connections to the servers. Null on a server, whose agent calls its own server without a socket. */
   readonly pool: ServerPool | null;
   /** Null while access control is off. */
   readonly acl: AccessControl | null;

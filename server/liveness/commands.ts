@@ -1,4 +1,7 @@
-/** The Raft commands that `rules.ts` returns. */
+/**
+ * Builds the Raft commands with which the leader logs that a node has joined, returned, failed or left. `rules.ts` chooses the
+ * command.
+ */
 import type { Observation } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
@@ -8,7 +11,7 @@ import type { GossipMember } from '../gossip-view.ts';
 import { bestEvidence, currentExits, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
 import { isOwnLeave, saysGone, saysUp, wallMsOf } from './observation.ts';
 
-/** Evidence was received over the network as plain data. */
+/** The type of evidence in a command. Evidence arrives over the network as plain data, so a cast to this type is safe. */
 export type Json = HealthEvent['Evidence'];
 
 export function joinCommand(facts: Facts, member: GossipMember): CommandBody {
@@ -29,7 +32,8 @@ export function returnCommand({ row, member, observations, hasAccessControl }: R
     taggedAddresses: row.taggedAddresses ?? {},
     meta: row.meta ?? {},
   };
-  // An agent can restart with a lower incarnation, and one that is too high would make its next failure look old.
+  // An agent can restart with a lower incarnation. If the catalog kept the higher number, the next failure of the node would look
+  // outdated.
   const incarnations = observations.filter(saysUp).map(({ incarnation }) => incarnation);
   return { kind: 'node.alive', v: 1, identity, incarnation: incarnations[0] ?? 0 };
 }
@@ -42,18 +46,24 @@ export function leaveCommand({ name: node, life }: NodeRow, cause: 'leave' | 'op
   return { kind: 'node.left', v: 1, node, life, cause } as const;
 }
 
-/** `node.failed` or `node.left`, with its own time if it happened before this server led. */
+/**
+ * The command `node.failed` or `node.left`. If the node went away before this server became the leader, the command includes that
+ * time.
+ */
 export function exitCommand(facts: RowFacts): CommandBody {
   const { row, leadingMs, wallMs } = facts;
   const exits = currentExits(facts);
-  // The latest, because a member that was cut off has seen the node as failed for too long.
+  // Take the latest of the observed times, because a member that was cut off itself has seen the node as failed for too long.
   const agoMs = Math.min(...exits.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
   const late = Number.isFinite(agoMs) ? { observedMs: wallMsOf(agoMs, wallMs) } : {};
   if (hasLeft(facts, exits)) return { ...leaveCommand(row, 'leave'), ...late };
   return { ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)), ...late };
 }
 
-/** One observer is enough, because a member that misses a leave sees a failure. */
+/**
+ * Whether the node has left in order and has not failed. One observer of the leave is enough, because a member that misses the leave
+ * message sees a failure.
+ */
 export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean {
   const { row, observations, verification, rowAgoMs } = facts;
   if (exits.some(({ observer, state }) => observer === row.name && state === 'failed')) return false;
@@ -64,14 +74,15 @@ export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean
   return usable.some((exit) => exit.state === 'left' && isLeaveBelieved(facts, exit));
 }
 
-/** A new leader needs this long until the reports of agents reach it. */
+/** The time that agents need to find a new leader and send it their reports. */
 const newLeaderMs = 2_000;
-/** A new leader has decided within this time about all nodes that went away before its election. */
+/** The time after an election within which the leader has decided about all nodes that went away before the election. */
 const catchUpMs = 120_000;
 
 /**
- * A false leave would turn the failure of a host into a shutdown, for which nobody is paged. So the agent must have reported its leave
- * to the leader. Only for a leave before the election is the word of other members enough, because the agent had nobody to tell.
+ * Whether a reported leave can be trusted. A forged leave would turn the failure of a host into a shutdown, for which nobody is paged.
+ * So with access control, the leaving agent must tell the leader itself. The word of other members is enough only for a leave before
+ * the election, when the agent had no leader to tell.
  */
 function isLeaveBelieved(facts: RowFacts, leave: Observation): boolean {
   if (!needsOwnAgent(facts) || isOwnLeave(leave)) return true;

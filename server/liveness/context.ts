@@ -1,12 +1,12 @@
-/** What the leader needs to decide about the liveness of nodes. */
+/** The settings and the parts of the server that the leader uses to decide whether nodes are alive. */
 import type { ServerId } from '../../proto/raft.ts';
 import type { NodeProbe, RpcCalls } from '../../proto/rpc.ts';
 import type { LeaderContext } from '../leader/context.ts';
 
 export interface LivenessLimits {
-  /** A failed or left node is reaped after this time. Default 72 h, as in Consul. */
+  /** How long a failed or left node stays in the catalog before the leader removes (reaps) the node. Default: 72 h, as in Consul. */
   readonly reconnectTimeoutMs: number;
-  /** Time between two comparisons of all nodes. Default 60,000. */
+  /** The time between two comparisons of the whole catalog with the member list of gossip. Default: 60,000. */
   readonly compareIntervalMs: number;
 }
 
@@ -15,9 +15,12 @@ export interface LivenessContext
     LeaderContext,
     'datacenter' | 'clock' | 'logger' | 'gossip' | 'state' | 'elapsedMs' | 'propose'
   > {
-  /** Node name of this server. */
+  /** The node name of this server. */
   readonly name: string;
-  /** Every member can announce any name, id and address. With access control, only the agent changes those of a node. */
+  /**
+   * Whether access control is on. Any member can announce any name, id and address in gossip, so with access control the leader
+   * changes these only when the node's own agent asks.
+   */
   readonly hasAccessControl: boolean;
   readonly limits: Partial<LivenessLimits>;
   /** Whether the `leader.elected` event of this term is applied. Until then, the state lacks the last time without a leader. */
@@ -25,7 +28,7 @@ export interface LivenessContext
   /** Calls `agent.runHistory`. Rejects with an `ExpectedError` when no server gets an answer from the agent. */
   runHistory(node: string, nodeId: string): Promise<RpcCalls['agent.runHistory']['answer']>;
   voters(): readonly ServerId[];
-  /** Calls `liveness.probe`, also on this server. */
+  /** Asks a server to ping a node (`liveness.probe`). The server may be the leader itself. */
   probe(
     server: ServerId,
     params: RpcCalls['liveness.probe']['params'],

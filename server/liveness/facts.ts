@@ -1,59 +1,66 @@
-/** What the leader knows about one node: the input of `rules.ts`. An age is Infinity if the thing has not happened. */
+/**
+ * What the leader knows about one node, as the input of `rules.ts`. A field that ends in `AgoMs` is Infinity if its event has not
+ * happened.
+ */
 import type { Observation } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { GossipMember } from '../gossip-view.ts';
 import { saysGone, saysUp } from './observation.ts';
 import type { Verification } from './verify.ts';
 
-/** Collected while the state of a node is in doubt. */
+/** The facts that the leader collects only while it doubts that the catalog is right about a node. */
 export interface WatchFacts {
-  /** From agents, query responses and the member lists of the servers. Those of agents are dropped after a while. */
+  /**
+   * What other members say about the node: reports of agents, answers to gossip queries, and the member lists of the servers. Reports
+   * and answers expire after 30 s.
+   */
   readonly observations: readonly Observation[];
-  /** The last one. */
+  /** The result of the last verification, in which all servers pinged the node; null before the first. */
   readonly verification: Verification | null;
   readonly verifiedAgoMs: number;
   readonly isVerifying: boolean;
-  /** Something was observed after the last verification began. */
+  /** Whether an observation, a call of the agent or a change in gossip has arrived since the last verification began. */
   readonly hasNews: boolean;
   readonly reachedAgoMs: number;
-  /** For how long, and how many times in a row, the verifications have been `silent`. */
+  /** For how long, and how many times in a row, no server has got an answer from the node. */
   readonly silentMs: number;
   readonly silentCount: number;
-  /** Since the last change in the leader's member list, or since the doubt began. */
+  /** The time since the node's entry in the leader's member list changed, or else since the doubt began. */
   readonly changedAgoMs: number;
-  /** The node id with which an agent that has the rights to this name has just called or answered a call; '' if none has. */
+  /** The node id of an agent that has just called the leader or answered a call, with the right to this node name; '' if no agent has. */
   readonly callerId: string;
 }
 
 export interface Facts extends WatchFacts {
   readonly row: NodeRow | undefined;
-  /** In the leader's member list. */
+  /** The entry of the node in the leader's own member list. */
   readonly member: GossipMember | undefined;
-  /** The row that has the id of `member`, under any name. */
+  /** The catalog row that has the node id of `member`. The row has another name if the host was renamed. */
   readonly idOwner: NodeRow | undefined;
-  /** Since the row got its state. */
+  /** The time since the row became alive, failed or left. */
   readonly rowAgoMs: number;
-  /** Since this server became leader. */
+  /** The time since this server became the leader. */
   readonly leadingMs: number;
-  /** It has been failed or left for long enough to be reaped. */
+  /** Whether the node has been failed or left for long enough to be reaped. */
   readonly isExpired: boolean;
-  /** It was removed from a cluster with enrollment, and no agent with a token for its name has called since. */
+  /** Whether an operator has removed this enrolled host, and no agent with a token for its name has called since. */
   readonly isRevoked: boolean;
-  /** A node with a rollcall agent was shut down or reaped, and is not retired. */
+  /** Whether the node had a rollcall agent, was shut down or reaped, and has not been retired. */
   readonly isExpectedBack: boolean;
-  /** This leader has written the evidence of an agent for the current failure. */
+  /** Whether this leader has already logged an agent's evidence for the current failure of the node. */
   readonly hasEvidence: boolean;
   readonly hasAccessControl: boolean;
   readonly datacenter: string;
   readonly wallMs: number;
 }
 
-/** Of a node that has, or had, an agent. All observations have the node id of the row. */
+/** The facts about a node that is in the catalog and has, or had, an agent. All observations have the node id of the row. */
 export type RowFacts = Facts & { readonly row: NodeRow };
 
 /**
- * Whether only the agent itself can tell the servers that its node has left or returned. With access control, that holds for every
- * agent that has used its token, because any member can gossip in the name of another. Agents of Consul and Serf have only gossip.
+ * Whether only the node's own agent can tell the servers that the node has left or returned. With access control, that is true for
+ * every agent that has used its token, because any member can gossip in the name of another member. Agents of Consul and Serf have no
+ * other way than gossip.
  */
 export function needsOwnAgent({
   row,
@@ -62,10 +69,10 @@ export function needsOwnAgent({
   return hasAccessControl && row.journalId !== '';
 }
 
-/** An agent that has announced its exit may answer for this long. */
+/** How long an agent may still answer pings after it has announced its exit. */
 const exitMs = 10_000;
 
-/** The observations of a failure or leave that nothing newer contradicts. */
+/** The observations of a failure or leave that still hold: since then, the node has not refuted them, returned or answered a server. */
 export function currentExits({ row, observations, reachedAgoMs, rowAgoMs }: RowFacts): Observation[] {
   const newest = Math.max(
     row.incarnation,
@@ -82,7 +89,8 @@ export function bestEvidence(
   { row, verification }: RowFacts,
   exits: readonly Observation[],
 ): Observation | undefined {
-  // Then a firewall refused the observer, and it is not known that the agent has stopped.
+  // If the servers' pings timed out, then the refused connection that an observer saw came from a firewall, and does not show that the
+  // agent has stopped.
   const isTimeout = verification?.answers.every(({ result }) => result === 'timeout') ?? false;
   const usable = exits.filter(
     ({ evidence }) =>

@@ -1,6 +1,7 @@
 /**
- * Keeps the states of the nodes in the catalog true for one term: collects the facts for `rules.ts`, and does what it decides. All
- * nodes are compared at the start and then every minute, so changes during an election are not lost.
+ * The leader's task that keeps the catalog right about which nodes are alive. It collects the facts about each node in doubt, asks
+ * `rules.ts` what to do, and does that. It compares all nodes with gossip at the start of the term and then every minute, so that a
+ * change during an election is not lost.
  */
 
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
@@ -24,12 +25,12 @@ import { decide } from './rules.ts';
 import { verify } from './verify.ts';
 
 const defaults = { reconnectTimeoutMs: 72 * 60 * 60 * 1000, compareIntervalMs: 60_000 };
-/** After a rejected proposal, and between queries for unknown nodes. */
+/** The wait after a rejected proposal, and between gossip queries for nodes that the leader does not know. */
 const retryMs = 2_000;
 const nodesPerQuery = 64;
-/** Each may need a TCP connection on every server. */
+/** The most nodes that are verified at the same time. Each verification may need a TCP connection on every server. */
 const verificationsMax = 160;
-/** A node that answered within this time is known to run. */
+/** A node that has answered a server within this time counts as running, so a failed ping to the node is blamed on the network. */
 const runningMs = 4_000;
 /**
  * How long a return waits for the agent to say why it was gone, and how often the agent is asked. An agent often answers pings a moment
@@ -43,7 +44,7 @@ export class Liveness {
   readonly #signal: AbortSignal;
   readonly #sinceMs: number;
   readonly #reachability: Reachability;
-  /** By node name, like the following sets. */
+  /** The nodes in doubt, by name. The sets below hold node names too. */
   readonly #watches = new Map<string, NodeWatch>();
   readonly #withEvidence = new Set<string>();
   readonly #queued = { urgent: new Set<string>(), other: new Set<string>() };
@@ -81,7 +82,10 @@ export class Liveness {
     return gaps.flatMap((gap) => absenceCommand(state(), row, gap, clock.wallMs()) ?? []);
   }
 
-  /** An agent with the rights to this name and id has called. Updates its row first, so that the events of checks follow its return. */
+  /**
+   * Marks a node as alive because its agent has called with the right to this name and id. Resolves when the leader has logged the
+   * return or has to wait, so that the events of the checks come after the return in the log.
+   */
   async ensureNode({ node, nodeId }: AgentIdentity): Promise<void> {
     const { state, propose } = this.#context;
     if (state().revokedNames.has(node)) await propose({ kind: 'enrollment.admit', v: 1, node });
@@ -115,7 +119,7 @@ export class Liveness {
     this.#consider(member.name);
   }
 
-  /** Call it when rows have changed without gossip, as in a restore. */
+  /** Compares every node in the catalog with gossip. Call this method when rows have changed without gossip, as in a restore. */
   compare(): void {
     const { gossip, state } = this.#context;
     const names = new Set([...gossip.members(), ...state().catalog.nodes()].map(({ name }) => name));
@@ -123,7 +127,10 @@ export class Liveness {
     for (const name of this.#withEvidence) if (!names.has(name)) this.#withEvidence.delete(name);
   }
 
-  /** Gossip does not tell a server who failed or left before its start, so it asks other members. */
+  /**
+   * Asks other members about nodes that are alive in the catalog and unknown to gossip. Gossip does not tell a server who failed or
+   * left before that server started.
+   */
   async #queryUnknown(): Promise<void> {
     const { gossip, state } = this.#context;
     const inTurn = [...this.#watches]
@@ -166,7 +173,7 @@ export class Liveness {
       row,
       member,
       idOwner: member && catalog.nodeById(member.id),
-      // A node that left has no checks, and the clock of an earlier leader may have been ahead.
+      // The time is unknown for a node that has left, which has no checks, and when the clock of an earlier leader was ahead.
       rowAgoMs: rowAgoMs > -1 ? rowAgoMs : Number.POSITIVE_INFINITY,
       leadingMs: clock.nowMs() - this.#sinceMs,
       isExpired: row !== undefined && this.#isExpired(row),
@@ -183,7 +190,7 @@ export class Liveness {
     const { elapsedMs, limits, state } = this.#context;
     const { nodeExits, outages, servers } = state();
     const exit = nodeExits.get(name);
-    // Most of the nodes that failed in an outage return after it.
+    // Nothing is reaped during an outage, because most of the failed nodes return when the outage ends.
     if (exit?.life !== life || servers.has(id) || outages.size > 0) return false;
     return elapsedMs() - exit.elapsedMs >= (limits.reconnectTimeoutMs ?? defaults.reconnectTimeoutMs);
   }
@@ -218,7 +225,10 @@ export class Liveness {
     if (!watch.isWriting && !watch.isVerifying) settle(watch);
   }
 
-  /** Any member can answer a ping in the name of an absent node. Only its agent can answer on a connection that has shown its token. */
+  /**
+   * Makes sure that the real agent is back. Any member can answer a ping in the name of an absent node, but only the node's agent can
+   * answer on a connection that has shown its token.
+   */
   async #callAgent(row: NodeRow, watch: NodeWatch): Promise<void> {
     const { hasAccessControl, name } = this.#context;
     if (!needsOwnAgent({ row, hasAccessControl }) || watch.facts(name).callerId === row.id) return;
@@ -280,7 +290,7 @@ export class Liveness {
       else this.#withEvidence.delete(node);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      // For example during a leadership transfer, which may fail.
+      // A proposal is rejected, for example, during a leadership transfer. The transfer may fail, so this leader tries again.
       logger.debug(`cannot write the state of node ${node}: ${messageOf(error)}`, { command: command.kind });
       settle(watch);
       await sleep(clock, retryMs, this.#signal);

@@ -1,4 +1,7 @@
-/** Collects observations and verifications of one node while its state is in doubt. */
+/**
+ * The leader's notes about one node, kept while the leader doubts that the catalog is right about the node: what members have
+ * observed, and what the servers' pings have shown.
+ */
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { Observation } from '../../proto/rpc.ts';
 import type { WatchFacts } from './facts.ts';
@@ -6,9 +9,12 @@ import { aged, isOwnLeave } from './observation.ts';
 import type { Verification } from './verify.ts';
 
 const observersMax = 16;
-/** Observers do not report every change, so what they said is used only for this long. An agent cannot repeat its own leave, so that is kept. */
+/**
+ * How long an observation is used. Observers do not report every later change, so an old observation may be wrong. The report of an
+ * agent that it leaves never expires, because that agent cannot repeat the report.
+ */
 const keptMs = 30_000;
-/** A call of the agent counts for this long. */
+/** How long a call from the agent counts as proof that the agent runs. */
 const callMs = 3_000;
 const never = Number.NEGATIVE_INFINITY;
 
@@ -16,14 +22,14 @@ export class NodeWatch {
   timer: Timer | null = null;
   isVerifying = false;
   isWriting = false;
-  /** Called when nothing is being verified or written. */
+  /** Callbacks that run once, as soon as the node is neither being verified nor written. */
   readonly onSettled: Array<() => void> = [];
-  /** Number of gossip queries for this node. */
+  /** The number of gossip queries that have asked for this node. Nodes with fewer queries are asked for first. */
   queries = 0;
   /** When the leader first asked the returning agent why it was gone; null while the node is not returning. */
   askedWhyMs: number | null = null;
   readonly #clock: Clock;
-  /** By observer, oldest first. */
+  /** The newest observation of each observer, by the name of the observer, oldest first. */
   readonly #observations = new Map<string, { observation: Observation; receivedMs: number }>();
   #verification: Verification | null = null;
   #verifiedMs = never;
@@ -57,7 +63,7 @@ export class NodeWatch {
     this.#hasNews = true;
   }
 
-  /** Returns the function that takes the result. */
+  /** Notes that a verification begins. Returns the function to call with the result of the verification. */
   beginVerification(): (verification: Verification) => void {
     const startedMs = this.#clock.nowMs();
     this.#hasNews = false;
@@ -71,7 +77,10 @@ export class NodeWatch {
     };
   }
 
-  /** Returns the function to call when the command is applied. It drops what led to the command, and keeps what arrived meanwhile. */
+  /**
+   * Notes that a command is proposed. Returns the function to call when the command is applied. That function drops the facts that led
+   * to the command, and keeps observations that arrived in the meantime.
+   */
   beginWrite(): () => void {
     const used = [...this.#observations];
     return () => {
@@ -85,7 +94,10 @@ export class NodeWatch {
     };
   }
 
-  /** `leader` is the name of this server, of whose member list the caller has a newer state. */
+  /**
+   * The facts at this moment. `leader` is the name of this server. The leader's own answer in the last verification is left out,
+   * because the caller adds the current entry of the leader's member list.
+   */
   facts(leader: string): WatchFacts {
     const nowMs = this.#clock.nowMs();
     const verifiedAgoMs = nowMs - this.#verifiedMs;

@@ -1,8 +1,8 @@
-/** Makes and compares observations. */
+/** Helpers for observations. An observation is what one member says about the state of a node, such as "web-1 failed 3 s ago". */
 import type { Observation } from '../../proto/rpc.ts';
 import type { GossipMember } from '../gossip-view.ts';
 
-/** An entry of the member list of `observer`. */
+/** Converts an entry in the member list of `observer` into an observation. */
 export function observationOf(member: GossipMember, observer: string, wallMs: number): Observation {
   const { name: node, id: nodeId, incarnation, state, sinceMs, exitReason } = member;
   const fromAgoMs = Math.max(0, Math.round(wallMs - sinceMs));
@@ -26,7 +26,10 @@ export function saysUp({ state }: Observation): boolean {
   return state === 'alive' || state === 'suspect';
 }
 
-/** An agent reports that it leaves now. An observation with evidence comes from a gossip tag instead, which any member can set. */
+/**
+ * Whether the agent itself has told the leader that it leaves. An observation with evidence does not count: it comes from a gossip
+ * tag, which any member can set.
+ */
 export function isOwnLeave({ node, observer, state, evidence }: Observation): boolean {
   return observer === node && state === 'left' && evidence === null;
 }

@@ -1,4 +1,4 @@
-/** One server tries every way that it has to the agent of a node. */
+/** Finds out whether this server can reach the agent of a node, by a gossip ping or on an RPC connection. */
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Endpoint } from '../../proto/host.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
@@ -7,25 +7,26 @@ import type { GossipView } from '../gossip-view.ts';
 export interface PingContext {
   readonly clock: Clock;
   readonly gossip: GossipView;
-  /** One call on each RPC connection of the agent to this server. */
+  /** Makes one call on each RPC connection that the agent has to this server. */
   callAgent(): ReadonlyArray<Promise<unknown>>;
 }
 
 interface Target {
   readonly node: string;
   readonly nodeId: string;
-  /** According to the catalog; port 0 if it is unknown. */
+  /** The gossip address according to the catalog. The port is 0 if it is unknown. */
   readonly address: Endpoint;
   /** Whether an answer from another address, which gossip has announced, counts too. */
   readonly mayHaveMoved: boolean;
 }
 
-/** Most pings are answered by then, and need no call. */
+/** How long a ping may take before the RPC connections are tried too. Most pings are answered sooner, and need no call. */
 const callDelayMs = 100;
 
 /**
- * The gossip thread answers although the main thread is blocked. The RPC connection answers although the gossip port is blocked, or
- * another member has announced a wrong address. Rejects with BUSY or STOPPING.
+ * Pings the node, and returns `connected` if its agent answers only on an RPC connection. Both ways are needed: the gossip thread
+ * answers even if the agent's main thread is blocked, and the RPC connection works even if the gossip port is blocked or another
+ * member has announced a wrong address. Rejects with BUSY or STOPPING.
  */
 export async function pingNode(context: PingContext, target: Target): Promise<PingResult | 'connected'> {
   let isConnected: Promise<boolean> | undefined;
@@ -45,13 +46,14 @@ async function pingAddresses(
   if (member === undefined) return gossip.ping(node, address);
   const announced = { host: member.host, port: member.port };
   if (member.host === address.host) {
-    // A ping has only the name, so the agent that took the name over would answer it.
+    // A ping names the node but not its id, so another agent that has taken over the name would answer.
     const isReplaced = member.id !== nodeId && member.state === 'alive';
     return isReplaced ? 'timeout' : gossip.ping(node, announced);
   }
   const inCatalog = gossip.ping(node, { host: address.host, port: address.port || member.port });
   if (member.id !== nodeId || !mayHaveMoved) return inCatalog;
-  // The host may have moved. Any member can announce that, so only an ack counts from there.
+  // The host may have moved to the announced address. Any member can announce an address, so only an answer counts from there, and a
+  // refusal does not.
   const moved = gossip.ping(node, announced).then((result) => (result === 'answered' ? result : inCatalog));
   return Promise.race([moved, inCatalog.then((result) => (result === 'answered' ? result : moved))]);
 }

@@ -1,13 +1,13 @@
-/** Decides which hosts get a warning when pairs of running hosts cannot reach each other, and what it says. */
+/** Decides which hosts get a warning when pairs of running hosts cannot reach each other, and writes the text of the warning. */
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 
 type Host = Pick<NodeRow, 'name' | 'meta'>;
 
 /**
- * Returns the hosts to warn about, each with the hosts that cannot reach it. A ping needs both directions, so a pair does not say which
- * side is broken. It counts for the side that is in more pairs, and then for the one with the higher `rank`: one broken host gets
- * one warning.
+ * Returns the hosts to warn about, each with the hosts that cannot reach that host. A ping needs both directions, so a failed ping
+ * does not say which side is broken. The host that is in more pairs gets the warning, and with a tie the host with the higher `rank`.
+ * For example, if five hosts cannot reach db-3, only db-3 gets a warning.
  */
 export function hostsToWarn(
   pairs: ReadonlyArray<readonly [string, string]>,
@@ -29,13 +29,13 @@ export function hostsToWarn(
   return warned;
 }
 
-/** Such as "zone b (web-1, web-2) cannot reach db-3, but zone a (s1) can. Its agent is running." */
+/** The output of the warning, such as "zone b (web-1, web-2) cannot reach db-3, but zone a (s1) can. Its agent is running." */
 export function warningText(node: string, failing: readonly Host[], reaching: readonly Host[]): string {
   const others = reaching.length === 0 ? '' : `, but ${sideText(reaching, failing)} can`;
   return `${sideText(failing, reaching)} cannot reach ${node}${others}. Its agent is running.`;
 }
 
-/** A zone is named only if none of its hosts is on the other side. */
+/** Lists hosts, grouped by zone. A zone is named only if none of its hosts is in `otherSide`. */
 function sideText(hosts: readonly Host[], otherSide: readonly Host[]): string {
   const zones = new Map<string, string[]>();
   const single: string[] = [];

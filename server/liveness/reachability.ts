@@ -1,4 +1,7 @@
-/** Keeps the warning `_agent_reachability` on hosts that some members reach and others do not. */
+/**
+ * Puts the warning `_agent_reachability` on hosts that some members can reach and others cannot, and removes the warning after a
+ * repair. Such a host has not failed, but its network is partly broken.
+ */
 import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { every } from '../../proto/tasks.ts';
@@ -7,21 +10,24 @@ import { hostsToWarn, warningText } from './reachability-rules.ts';
 import { askServers } from './verify.ts';
 
 const intervalMs = 2_000;
-/** Pings must fail for this long, and this often: two lost pings that are 10 s apart do not show that the path was broken in between. */
+/**
+ * A warning needs pings that have failed for this long and this often. Two lost pings that are 10 s apart do not show that the path
+ * was broken in between.
+ */
 const lastingMs = 9_000;
 const failuresMin = 3;
-/** Agents repeat their reports every 5 s while their pings fail. */
+/** A path counts as repaired after this time without a failed ping. Agents repeat their reports every 5 s while their pings fail. */
 const expiryMs = 13_000;
-/** A new leader keeps the warnings for this long, until it has the reports. */
+/** How long a new leader keeps the warnings of the previous leader, so that the agents' reports have time to arrive. */
 const takeOverMs = 20_000;
 const pathsMax = 32_768;
-/** Warnings that are written in one interval. */
+/** The most warnings that are written in one interval. */
 const writesMax = 16;
 const checkId = builtInChecks.reachability.id;
 
 interface BrokenPath {
   readonly pair: readonly [observer: string, node: string];
-  /** Monotonic milliseconds of the first and the last failed ping. */
+  /** When the first and the last ping failed. */
   readonly firstMs: number;
   lastMs: number;
   failures: number;
@@ -31,7 +37,7 @@ export class Reachability {
   readonly #context: LivenessContext;
   readonly #sinceMs: number;
   readonly #paths = new Map<string, BrokenPath>();
-  /** Nodes with the warning, and the hosts that it names; '' if an earlier leader wrote it. */
+  /** For each node with a warning, the hosts that the warning names, one per line; '' if an earlier leader wrote the warning. */
   readonly #warned = new Map<string, string>();
   #updatedMs = 0;
 
@@ -42,11 +48,14 @@ export class Reachability {
     this.#sinceMs = clock.nowMs();
     this.#findWarnings();
     void every({ clock, signal, intervalMs }, () => this.#update());
-    // A restored snapshot may have more.
+    // Look again from time to time, because a restored snapshot may have brought more warnings.
     void every({ clock, signal, intervalMs: 60_000 }, () => this.#findWarnings());
   }
 
-  /** A ping failed. Unless the node is known to run, it may be down, and then the network is not at fault. */
+  /**
+   * Notes that a ping from `observer` to `node` has failed. A new broken path needs `isRunning`: otherwise the node may simply be
+   * down.
+   */
   noteFailure(observer: string, node: string, isRunning: boolean): void {
     const pair = [observer, node] as const;
     if (observer === node || this.#aliveRows(pair).length < 2) return;
@@ -65,7 +74,10 @@ export class Reachability {
     this.#paths.delete(this.#keyOf([observer, node]));
   }
 
-  /** Failed pings from before a host failed and returned do not count afterwards. */
+  /**
+   * The key of a path includes the `life` of both hosts, so that failed pings from before a failure and a return do not count
+   * afterwards.
+   */
   #keyOf(pair: BrokenPath['pair']): string {
     const { catalog } = this.#context.state();
     return JSON.stringify(pair.map((name) => [name, catalog.node(name)?.life]));
@@ -85,9 +97,10 @@ export class Reachability {
     for (const [key, { pair, lastMs }] of this.#paths) {
       if (nowMs - lastMs > expiryMs || this.#aliveRows(pair).length < 2) this.#paths.delete(key);
     }
-    // New paths count for the choice of the side. Otherwise the first host to report a broken one could get the warning.
+    // Paths that broke only recently also count when the host to warn about is chosen. Otherwise the first host that reports a broken
+    // host could get the warning itself.
     const paths = [...this.#paths.values()];
-    // An older report keeps a warning, but starts none: the network may have been repaired since.
+    // A report from before the last update keeps a warning, but does not start a warning: the network may have been repaired since.
     const reported = paths.filter(({ lastMs }) => lastMs >= this.#updatedMs);
     this.#updatedMs = nowMs;
     const lasting = new Set(reported.filter(isLasting).flatMap(({ pair }) => pair));
@@ -108,13 +121,19 @@ export class Reachability {
     ]);
   }
 
-  /** Not when hosts are missing: after a repair, the reports expire one by one. */
+  /**
+   * Whether the warning fails to name one of these hosts. A warning that names too many hosts is not rewritten, because after a repair
+   * the reports expire one by one.
+   */
   #isOutdated(node: string, others: readonly string[]): boolean {
     const named = new Set(this.#warned.get(node)?.split('\n'));
     return others.some((other) => !named.has(other));
   }
 
-  /** A warning stays where it is, and is rather about a client agent than about a server. */
+  /**
+   * Decides a tie between two hosts: a host that already has the warning keeps the warning, and a client agent gets it before a
+   * server.
+   */
   #rank(host: string): number {
     const { catalog, servers } = this.#context.state();
     return this.#warned.has(host) ? 2 : Number(!servers.has(catalog.node(host)?.id ?? ''));

@@ -1,6 +1,7 @@
 /**
- * Decides whether a node has joined, failed, left or returned. An observation only raises the question: the state of a node changes
- * when the servers have verified it (`verify.ts`). In each table, the first rule that applies decides.
+ * Decides whether a node has joined, failed, left or returned. An observation from gossip only raises the question: the state of a
+ * node changes when the servers have verified the observation (`verify.ts`). The rules are in three tables, for a new member, an alive
+ * node and an absent node. In each table, the first rule that applies decides.
  */
 import { isReachable } from '../../proto/schema/member-report.ts';
 import type { CommandBody } from '../fsm/command.ts';
@@ -22,7 +23,7 @@ export type Decision =
   /** Urgent verifications go first when many nodes fail at once. */
   | { readonly action: 'verify'; readonly isUrgent: boolean }
   | { readonly action: 'wait'; readonly waitMs: number }
-  /** The catalog is right. */
+  /** The catalog is right about the node, so the leader stops watching the node. */
   | { readonly action: 'none' };
 
 type Rule<Input> = readonly [
@@ -31,16 +32,19 @@ type Rule<Input> = readonly [
   decide: (facts: Input) => Decision,
 ];
 
-/** An older verification proves nothing. */
+/** How long the result of a verification may be used. The node may have changed since an older verification. */
 const freshMs = 2_000;
-/** Between verifications of a node that is about to fail, and of any other node in doubt. */
+/** The time between two verifications: `soonMs` for a node that is about to fail, and `laterMs` for any other node in doubt. */
 const soonMs = 250;
 const laterMs = 2_000;
 /** How long a failure waits for the evidence of the agent that declared it. */
 const evidenceWaitMs = 300;
-/** Silence that replaces gossip's suspicion timeout when gossip has had the node as failed all along. */
+/**
+ * How long a node must be silent to be logged as failed if gossip had wrongly declared the node failed earlier. Gossip starts no new
+ * suspicion for such a node, so this wait replaces gossip's suspicion timeout.
+ */
 const suspicionMs = 4_000;
-/** The same for a node that no member knows, as after a restart of the whole cluster. */
+/** How long a node that no member knows must be silent to be logged as failed. After a power cut, hosts get this time to boot. */
 const unknownMs = 60_000;
 
 const none = (): Decision => ({ action: 'none' });
@@ -48,7 +52,7 @@ const write = (command: CommandBody): Decision => ({ action: 'write', command })
 const wait = (waitMs: number): Decision => ({ action: 'wait', waitMs });
 const writeExit = (facts: RowFacts) => write(exitCommand(facts));
 
-/** A member runs under a name that has no row, an external one, or one with another node id. */
+/** The rules for a running member whose name is not in the catalog, or belongs to an external node or to another node id. */
 const newMemberRules: ReadonlyArray<Rule<Facts & { readonly member: GossipMember }>> = [
   [
     'an agent that gave up a copied node id has not failed',
@@ -64,7 +68,7 @@ const newMemberRules: ReadonlyArray<Rule<Facts & { readonly member: GossipMember
   ['a new member joins', () => true, (facts) => write(joinCommand(facts, facts.member))],
 ];
 
-/** The row is alive. */
+/** The rules for a node that the catalog has as alive. */
 const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
   ['nobody doubts it', (facts) => !isInDoubt(facts), none],
   [
@@ -111,7 +115,7 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
   ],
 ];
 
-/** The row is failed or left. */
+/** The rules for a node that the catalog has as failed or left. */
 const absentRules: ReadonlyArray<Rule<RowFacts>> = [
   [
     'it answers again',
@@ -157,7 +161,7 @@ export function decide(facts: Facts): Decision {
   return firstOf(row.state === 'alive' ? aliveRules : absentRules, { ...facts, row, observations });
 }
 
-/** Gossip does not count. The row can be alive after a restore. */
+/** Decides about a host that an operator has removed. Gossip cannot bring such a host back. Its row can still be alive after a restore. */
 function decideRevoked({ row, isExpired }: Facts): Decision {
   if (row === undefined || row.external) return none();
   if (row.state !== 'left') return write(leaveCommand(row, 'operator'));
@@ -172,9 +176,9 @@ function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decisi
 function mayJoin(facts: Facts, member: GossipMember): boolean {
   const { row, idOwner, isExpectedBack, hasAccessControl, callerId } = facts;
   if (!isUp(member) || member.id === '' || (row?.id === member.id && !row.external)) return false;
-  // The target would no longer be checked, and nobody would notice.
+  // A member must not take the name of a target or cron job: the target would no longer be checked, and nobody would notice.
   if (row?.appliedAs !== undefined) return false;
-  // The previous node has to fail first.
+  // The node that has this name now must fail or leave first.
   if (isAliveAgent(row) && member.copyOf !== row?.id) return false;
   const takesOver = row !== undefined || idOwner !== undefined || isExpectedBack;
   return !takesOver || !hasAccessControl || callerId === member.id;
@@ -193,7 +197,10 @@ function isInDoubt(facts: RowFacts): boolean {
   );
 }
 
-/** Any member can refute a suspicion or announce another address in the name of a node. So only an answer of the node ends a doubt. */
+/**
+ * Whether the leader still waits for the node to answer a server. Any member can refute a suspicion or announce another address in the
+ * name of a node, so only the node's own answer ends a doubt.
+ */
 function awaitsOwnAnswer({ row, verification, isVerifying }: RowFacts, member: GossipMember): boolean {
   if (verification === null) return isVerifying || member.host !== row.address;
   return verification.outcome !== 'reached';
@@ -209,7 +216,10 @@ function verifyEvery(intervalMs: number, facts: RowFacts): Decision {
   return { action: 'verify', isUrgent: row.state === 'alive' ? currentExits(facts).length > 0 : hasNews };
 }
 
-/** A suspect has usually had both before its failure. */
+/**
+ * Whether a failure needs a second silent verification, because the first pings may have been lost. This rarely delays a failure: a
+ * node is usually verified twice while gossip still suspects the node.
+ */
 function needsSecondVerification(facts: RowFacts): boolean {
   const isRefused = facts.verification?.answers.every(({ result }) => result === 'refused');
   const hasAnnouncedExit = currentExits(facts).some(
@@ -235,7 +245,10 @@ function isAgentItself(facts: RowFacts): boolean {
   return !needsOwnAgent(facts) || facts.callerId === facts.row.id;
 }
 
-/** With access control, the operator must call `node.retire` with a token, because any member can send this message. */
+/**
+ * Whether an operator has removed a failed node with Serf's `force-leave` message. Any member can send that message, so with access
+ * control the operator must call `node.retire` with a token instead.
+ */
 function isRemovedInGossip(facts: RowFacts): boolean {
   const { row, member, hasAccessControl } = facts;
   return !hasAccessControl && row.state === 'failed' && member?.state === 'left' && isMemberNewer(facts);

@@ -1,4 +1,7 @@
-/** Asks all servers about one node. */
+/**
+ * Verifies a suspected failure or return by having all servers ping the node. One server alone cannot tell a dead host from a broken
+ * link.
+ */
 import { isExpected } from '../../proto/errors.ts';
 import type { Timer } from '../../proto/host.ts';
 import type { NodeProbe } from '../../proto/rpc.ts';
@@ -10,19 +13,19 @@ export interface Verification {
   /**
    *     reached   the agent answered a server
    *     left      the agent answered that it leaves or exits
-   *     silent    it answered none, and so many voters tried that the rest is no majority
-   *     unknown   too few voters replied. One that is down, paused or cut off from the leader proves nothing
+   *     silent    the agent answered no server, and at least half of the voters tried
+   *     unknown   too few voters replied. A voter that is down, paused or cut off from the leader proves nothing
    */
   readonly outcome: 'reached' | 'left' | 'silent' | 'unknown';
   readonly answers: readonly NodeProbe[];
 }
 
-/** Longer than the longest ping. */
+/** How long the leader waits for the answer of a server. This is longer than the longest ping. */
 const timeoutMs = 8_000;
-/** How long the other servers may take when enough have replied. */
+/** How long the leader still waits for the remaining servers when enough servers have replied. */
 const othersMs = 250;
 
-/** Resolves as soon as the outcome is known. `onAnswer` also gets the answers after that. */
+/** Has all servers ping the node, and resolves as soon as the outcome is known. `onAnswer` gets every answer, including later ones. */
 export async function verify(
   context: LivenessContext,
   row: NodeRow,
@@ -39,7 +42,10 @@ export async function verify(
   return { outcome: isEnough ? 'silent' : 'unknown', answers };
 }
 
-/** `isEnough`: every majority of the voters has one that answered. An answer for which `isFinal` is true ends the waiting. */
+/**
+ * Has all servers ping the node, and collects their answers. `isEnough` says that at least half of the voters have replied, such as 2
+ * of 3 or 2 of 4, so the others are no majority. The wait ends early at an answer for which `isFinal` returns true.
+ */
 export function askServers(
   { clock, gossip, probe, state, voters: currentVoters }: LivenessContext,
   row: NodeRow,
@@ -47,7 +53,7 @@ export function askServers(
 ): Promise<{ answers: readonly NodeProbe[]; isEnough: boolean }> {
   const voters = currentVoters();
   const waiting = new Set(voters);
-  // A server that does not vote still answers for itself.
+  // If the node is a server without a vote, that server is asked too, because its reply shows that it runs.
   if (state().servers.has(row.id)) waiting.add(row.id);
   const address = { host: row.address, port: gossip.member(row.name)?.port ?? 0 };
   const params = { node: row.name, nodeId: row.id, ping: address };

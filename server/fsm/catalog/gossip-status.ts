@@ -1,4 +1,7 @@
-/** Commands that the leader proposes from gossip. They have no effect if the node has rejoined since. */
+/**
+ * The commands with which the leader logs that a node is alive, has failed, has left or is reaped. A command that names a `life` has
+ * no effect if the node has returned since the leader proposed the command.
+ */
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -47,7 +50,7 @@ export interface NodeFailed {
   readonly node: string;
   readonly life: number;
   readonly evidence: HealthEvent['Evidence'];
-  /** When gossip detected it, if that was before there was a leader. Unix milliseconds of the leader's clock. */
+  /** When gossip detected the failure, if that was before this leader was elected. In Unix milliseconds of the leader's clock. */
   readonly observedMs?: number;
 }
 
@@ -72,7 +75,10 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
   return {};
 }
 
-/** A server keeps its services and checks, because it remains a voter and will return. Other nodes lose theirs. */
+/**
+ * Marks a node as left. A server keeps its services and checks, because the server remains a voter and will return. Other nodes lose
+ * their services and checks.
+ */
 export function applyNodeLeft(
   change: Change<NodeExitsState & ProblemsState>,
   body: WireBody<'node.left'>,
