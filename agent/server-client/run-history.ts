@@ -37,7 +37,7 @@ export interface RunHistoryOptions {
   readonly previousKill: ProcessKill | null;
 }
 
-interface Gap extends Omit<RunGap, 'fromAgoMs' | 'untilAgoMs'> {
+interface Gap extends Omit<RunGap, 'fromAgoMs' | 'untilAgoMs' | 'ranForMs'> {
   readonly fromMs: number;
   readonly untilMs: number;
   /** True until a leader has accepted the gap. Always false for a gap that is too short to report. */
@@ -122,7 +122,7 @@ export class RunHistory {
     // Without the time of the save, the earlier gaps have no times either.
     if (elapsedMs < 0) this.#recordedSinceMs = nowMs;
     else
-      this.#gaps = run.gaps.map(({ fromAgoMs, untilAgoMs, ...gap }) => ({
+      this.#gaps = run.gaps.map(({ fromAgoMs, untilAgoMs, ranForMs: _, ...gap }) => ({
         ...gap,
         fromMs: fromMs - fromAgoMs,
         untilMs: fromMs - untilAgoMs,
@@ -149,9 +149,16 @@ export class RunHistory {
     this.#recordedSinceMs = Math.max(this.#recordedSinceMs, dropped!.untilMs);
   }
 
-  #withAges({ fromMs, untilMs, isUnsent: _, ...gap }: Gap): RunGap {
+  #withAges(own: Gap): RunGap {
+    const { fromMs, untilMs, isUnsent: _, ...gap } = own;
     const nowMs = this.#options.clock.nowMs();
-    return { ...gap, fromAgoMs: Math.round(nowMs - fromMs), untilAgoMs: Math.round(nowMs - untilMs) };
+    const nextMs = this.#gaps[this.#gaps.indexOf(own) + 1]?.fromMs ?? nowMs;
+    return {
+      ...gap,
+      fromAgoMs: Math.round(nowMs - fromMs),
+      untilAgoMs: Math.round(nowMs - untilMs),
+      ranForMs: Math.max(0, Math.round(nextMs - untilMs)),
+    };
   }
 
   #save(end: RunEnd | null): Promise<void> {

@@ -8,7 +8,7 @@ import { serfHealth } from '../../proto/schema/constants.ts';
 import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
-import { isReturnRecorded, lateExitMs } from '../fsm/tables/node-exits.ts';
+import { isReturnRecorded } from '../fsm/tables/node-exits.ts';
 import { wallMsOf } from './observation.ts';
 
 type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless'>;
@@ -20,6 +20,8 @@ type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless'>;
 const noticedMs = 120_000;
 /** A leader logs a return within this time. A host that stays absent for longer after its agent has started has a second problem. */
 const returnMs = 60_000;
+/** A failure can be logged this long after the agent has started again, because the last pings must time out first. */
+const lateExitMs = 5_000;
 /** An age is too small by the time that its message took. */
 const transitMs = 1_000;
 
@@ -47,8 +49,8 @@ export function explainReturn(
   if (absence.state === 'left' && first.state !== 'left') return null;
   const ranUnseenMs = overlapping
     .slice(overlapping.indexOf(first))
-    .map(({ untilAgoMs }, at, all) =>
-      timeWithLeaderMs(log, wallMs - untilAgoMs, wallMs - (all[at + 1]?.fromAgoMs ?? 0)),
+    .map(({ untilAgoMs, ranForMs }) =>
+      timeWithLeaderMs(log, wallMs - untilAgoMs, wallMs - untilAgoMs + ranForMs),
     )
     .reduce((sum, each) => sum + each);
   if (ranUnseenMs > returnMs) return null;
@@ -60,7 +62,10 @@ export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, wallMs: numb
   const { name: node, id: nodeId } = row;
   const goneWallMs = wallMsOf(gap.fromAgoMs, wallMs);
   const returnedWallMs = wallMsOf(gap.untilAgoMs, wallMs);
-  if (isReturnRecorded(log, node, returnedWallMs) || isBeforeJoin(log, node, returnedWallMs)) return null;
+  // A failure that was logged after the next gap had begun belongs to that next gap.
+  const slackMs = Math.max(transitMs, Math.min(lateExitMs, gap.ranForMs));
+  if (isReturnRecorded(log, node, returnedWallMs, slackMs) || isBeforeJoin(log, node, returnedWallMs))
+    return null;
   const command = { kind: 'node.absence', v: 1, node, nodeId, state: gap.state, returnedWallMs } as const;
   if (isStartCredible(log, gap, returnedWallMs, wallMs))
     return { ...command, goneWallMs, evidence: { ...evidenceOf(gap) } };

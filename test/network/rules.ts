@@ -7,6 +7,7 @@ export interface LoggedEvent {
   readonly Offset: number;
   readonly Time: string;
   readonly ObservedAt: string;
+  readonly Cause?: string;
   readonly Kind: string;
   readonly Node: string;
   readonly Check: string;
@@ -18,14 +19,19 @@ export interface LoggedEvent {
 
 export const webCheck = 'service:web';
 const observedWithinMs = 2_000;
+/** An agent dates its own crash by its last save, which can be this long before the crash. */
+const saveIntervalMs = 5_000;
 
 function observedMs(event: LoggedEvent): number {
   return Date.parse(event.ObservedAt || event.Time);
 }
 
 export function checkFailures(events: readonly LoggedEvent[], truth: Truth): string[] {
+  const isTrue = (event: LoggedEvent) =>
+    truth.mayBeFailed(event.Node, observedMs(event)) ||
+    (event.Cause === 'late' && truth.mayBeFailed(event.Node, observedMs(event) + saveIntervalMs));
   return events
-    .filter((event) => event.Kind === 'node.failed' && !truth.mayBeFailed(event.Node, observedMs(event)))
+    .filter((event) => event.Kind === 'node.failed' && !isTrue(event))
     .map(
       ({ Offset, Node }) =>
         `event ${Offset} logs ${Node} as failed while it reached a majority of the servers`,

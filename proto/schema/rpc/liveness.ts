@@ -28,6 +28,8 @@ const runGap = z
   .object({
     fromAgoMs: count,
     untilAgoMs: count,
+    /** How long the agent ran after this gap: until the next gap, or until now. */
+    ranForMs: count,
     /** `left` if the agent left the cluster before the gap. */
     state: z.enum(['failed', 'left']),
     /** Why the agent did not run; null if the agent cannot be sure. */

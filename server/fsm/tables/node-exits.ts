@@ -67,8 +67,6 @@ export const nodeExitsTable = defineTable({
   },
 });
 
-/** A failure can be logged this long after the agent has started again, because the last pings must time out first. */
-export const lateExitMs = 5_000;
 /** A reported time can be too late by this, because the report has taken time. */
 const transitMs = 3_000;
 const pastMax = 16;
@@ -80,12 +78,18 @@ function withReturn(exit: NodeExit, returnedWallMs: number): NodeExit {
 
 /**
  * Whether the event log has the node as absent at the moment at which its agent began to run again. The start of an absence is not
- * compared, because the agent and the leader can date the start very differently.
+ * compared, because the agent and the leader can date the start very differently. An absence that was logged up to
+ * `slackMs` after that moment counts too.
  */
-export function isReturnRecorded({ nodeExits }: NodeExitsState, node: string, wallMs: number): boolean {
+export function isReturnRecorded(
+  { nodeExits }: NodeExitsState,
+  node: string,
+  wallMs: number,
+  slackMs = 500,
+): boolean {
   return (nodeExits.get(node)?.past ?? []).some(
     ({ goneWallMs, returnedWallMs }) =>
-      goneWallMs - lateExitMs <= wallMs && wallMs <= returnedWallMs + transitMs,
+      goneWallMs - slackMs <= wallMs && wallMs <= returnedWallMs + transitMs,
   );
 }
 

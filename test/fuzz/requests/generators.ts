@@ -103,7 +103,7 @@ function observe(w: World): Request {
   const [node, observer] = w.random.shuffle(agents);
   if (w.random.chance(0.3)) {
     const gap = {
-      ...{ fromAgoMs: 30_000, untilAgoMs: 0, state: w.random.pick(['failed', 'left']) },
+      ...{ fromAgoMs: 30_000, untilAgoMs: 0, ranForMs: 0, state: w.random.pick(['failed', 'left']) },
       ...{ reason: 'agent_killed', kill: { signal: 'SIGKILL', outOfMemory: false }, isStartKnown: true },
     };
     return request('liveness.reportGaps', { node, nodeId: `id-${node}`, gaps: [gap] });

@@ -1,5 +1,7 @@
-/** Causes of seeds that failed, as scenarios. */
+/** What the event log says about hosts that were gone. Most scenarios are the causes of seeds that once failed. */
 import { expect, test } from 'vitest';
+import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+import { wallStartMs } from '../machine/clock.ts';
 import { WholeSystem } from './cluster.ts';
 
 async function start() {
@@ -133,4 +135,87 @@ test('a host that was only cut off without a leader has not failed, although it 
   for (const each of [host, ...system.servers]) each.start();
   await clock.settleFor(60_000);
   expect(exitsOfClients()).toEqual([]);
+});
+
+test('a clean stop that only servers with full disks have seen is no failure after their restart', async () => {
+  const { system, clock, exitsOfClients } = await start();
+  for (const { host } of system.servers) host.disk.isFull = true;
+  for (const host of system.clients) host.stop();
+  await clock.settleFor(20_000);
+  for (const { host } of system.servers) host.disk.isFull = false;
+  await clock.settleFor(20_000);
+  expect(exitsOfClients()).toEqual(['a1 left', 'a2 left', 'a3 left', 'a4 left']);
+});
+
+/** The evidence of the last return of each host. */
+function returnsOf({ referenceLog }: WholeSystem): Record<string, AbsenceEvidence | null> {
+  const returns = referenceLog.events.filter(({ To, From }) => To === 'alive' && From !== '');
+  return Object.fromEntries(returns.map(({ Node, Evidence }) => [Node, Evidence as AbsenceEvidence | null]));
+}
+
+test('each host that returns says why it was gone, unless its disk was full', async () => {
+  const system = await WholeSystem.create({ seed: 'reasons', servers: 3, agents: 7 });
+  const { clock } = system;
+  system.start();
+  await clock.settleFor(15_000);
+  const [crashed, rebooted, killed, restarted, paused, isolated, full] = system.clients;
+  full!.host.disk.isFull = true;
+  crashed!.end('power');
+  rebooted!.shutDown();
+  killed!.end('kill');
+  for (const host of [restarted!, full!]) host.stop();
+  paused!.pause();
+  const repair = system.split([isolated!]);
+  await clock.settleFor(40_000);
+  full!.host.disk.isFull = false;
+  for (const host of [crashed, rebooted, killed, restarted, full]) host!.start();
+  paused!.resume();
+  repair();
+  await clock.settleFor(30_000);
+  const between = (min: number, max: number) => expect.toSatisfy((ms: number) => ms >= min && ms <= max);
+  expect(returnsOf(system)).toEqual({
+    a1: { Absence: 'host_crashed', AbsentMs: between(40_000, 45_500) },
+    a2: { Absence: 'host_rebooted', AbsentMs: between(40_000, 40_500) },
+    a3: { Absence: 'agent_killed', AbsentMs: between(40_000, 45_500) },
+    a4: { Absence: 'agent_restarted', AbsentMs: between(40_000, 40_500) },
+    a5: { Absence: 'paused', AbsentMs: between(39_000, 40_500) },
+    a6: { Absence: 'unreachable', AbsentMs: between(20_000, 55_000) },
+    a7: null,
+  });
+});
+
+test.each([3_000, 600_000])('a power cut of all hosts for %i ms is logged with its times', async (offMs) => {
+  const { system, clock } = await start();
+  await clock.settleFor(3_000);
+  const cutMs = clock.nowMs();
+  for (const host of system.hosts) host.end('power');
+  await clock.settleFor(offMs);
+  for (const host of system.hosts) host.start();
+  await clock.settleFor(30_000);
+  for (const { name } of system.hosts) {
+    const events = system.referenceLog.events.filter(({ Node, Cause }) => Node === name && Cause === 'late');
+    expect(events.map(({ Kind }) => Kind)).toEqual(['node.failed', 'node.recovered']);
+    const [goneMs, returnedMs] = events.map(({ ObservedAt }) => Date.parse(ObservedAt) - wallStartMs - cutMs);
+    expect(goneMs).toBeGreaterThanOrEqual(-5_000);
+    expect(goneMs).toBeLessThan(100);
+    expect(Math.abs(returnedMs! - offMs)).toBeLessThan(500);
+    expect(events[1]!.Evidence).toEqual({
+      Absence: 'host_crashed',
+      AbsentMs: expect.closeTo(returnedMs! - goneMs!, -1),
+    });
+  }
+  expect(system.violations.list).toEqual([]);
+});
+
+test('a host that boots long after the others tells the whole length of the power cut', async () => {
+  const { system, clock, exitsOfClients } = await start();
+  const [late] = system.clients;
+  for (const host of system.hosts) host.end('power');
+  await clock.settleFor(300_000);
+  for (const host of system.hosts) if (host !== late) host.start();
+  await clock.settleFor(70_000);
+  late!.start();
+  await clock.settleFor(20_000);
+  expect(exitsOfClients()).toEqual(['a1 failed', 'a2 failed', 'a3 failed', 'a4 failed']);
+  expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(372_500, -4) });
 });

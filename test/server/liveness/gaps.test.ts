@@ -1,0 +1,134 @@
+import { beforeEach, expect, test } from 'vitest';
+import type { RunGap } from '../../../proto/schema/rpc/liveness.ts';
+import { absenceCommand, explainReturn } from '../../../server/liveness/gaps.ts';
+import { checkOf, FsmHarness, put } from '../fsm-harness.ts';
+
+const hourMs = 3_600_000;
+let harness: FsmHarness;
+let term: number;
+
+/** The node `web` has been alive for a day. */
+beforeEach(() => {
+  harness = new FsmHarness();
+  term = 1;
+  harness.alive('web');
+  harness.timeMs += 24 * hourMs;
+  harness.newEvents();
+});
+
+function gapOf(fromAgoMs: number, untilAgoMs: number, fields: Partial<RunGap> = {}): RunGap {
+  const crash = { state: 'failed', reason: 'host_crashed', kill: null, isStartKnown: true } as const;
+  return { fromAgoMs, untilAgoMs, ranForMs: untilAgoMs, ...crash, ...fields };
+}
+
+function electAfter(leaderlessMs: number): void {
+  term += 1;
+  const leaderlessSinceMs = harness.timeMs - leaderlessMs;
+  harness.commit({ kind: 'leader.elected', v: 1, node: 's1', nodeId: 'id-s1', term, leaderlessSinceMs });
+  harness.newEvents();
+}
+
+/** Returns the new events. */
+function report(gap: RunGap, wallMs = harness.timeMs) {
+  const { state } = harness.fsm;
+  const command = absenceCommand(state, state.catalog.node('web')!, gap, wallMs);
+  harness.newEvents();
+  if (command !== null) harness.commit(command);
+  return harness.events.slice(harness.events.length - harness.newEvents().length);
+}
+
+function explain(gaps: RunGap[], recordedForMs = 1_000 * hourMs) {
+  return explainReturn(harness.fsm.state, 'web', { gaps, recordedForMs }, harness.timeMs);
+}
+
+test('a gap that no leader saw becomes two events with their own times, once', () => {
+  electAfter(hourMs);
+  const wallMs = harness.timeMs;
+  const timeOf = (agoMs: number) => new Date(wallMs - agoMs).toISOString();
+  expect(report(gapOf(hourMs, 20_000))).toMatchObject([
+    { Kind: 'node.failed', Cause: 'late', ObservedAt: timeOf(hourMs) },
+    {
+      Kind: 'node.recovered',
+      ObservedAt: timeOf(20_000),
+      Evidence: { Absence: 'host_crashed', AbsentMs: hourMs - 20_000 },
+    },
+  ]);
+  expect(report(gapOf(hourMs, 20_000), wallMs + 700)).toEqual([]);
+});
+
+test('a node that left and joined again without a leader loses its checks and gets them back', () => {
+  harness.journal('web', [put(1, checkOf('http'))]);
+  const events = report(gapOf(60_000, 20_000, { state: 'left', reason: 'host_rebooted' }));
+  expect(events.map(({ Kind }) => Kind)).toEqual(['node.left', 'node.joined', 'check.added']);
+  expect(harness.fsm.state.catalog.check('web', 'http')?.status).toBe('passing');
+});
+
+test('a failure that a leader logged just after a gap belongs to that gap, unless the next gap had begun', () => {
+  const returnedMs = harness.timeMs;
+  harness.timeMs += 2_000;
+  harness.failed('web');
+  harness.alive('web');
+  expect(report(gapOf(70_000, 10_000), returnedMs + 10_000)).toEqual([]);
+  expect(report(gapOf(70_000, 10_000, { ranForMs: 500 }), returnedMs + 10_000)).toHaveLength(2);
+});
+
+test('a data directory from an old backup does not make a host absent since the backup', () => {
+  expect(report(gapOf(20 * hourMs, 10_000))).toEqual([]);
+  electAfter(60_000);
+  const [failed, recovered] = report(gapOf(20 * hourMs, 10_000));
+  expect(recovered).toMatchObject({ ObservedAt: failed!.ObservedAt, Evidence: null });
+});
+
+test('a gap from before the node joined the catalog is not logged', () => {
+  harness.failed('web');
+  harness.commit({ kind: 'catalog.deregister', v: 1, node: 'web', serviceId: '', checkId: '' });
+  harness.alive('web');
+  expect(report(gapOf(60_000, 10_000))).toEqual([]);
+});
+
+const killed = { reason: 'agent_killed', kill: { signal: 'SIGKILL', outOfMemory: true } } as const;
+const exitMs = hourMs;
+
+test.each<[string, RunGap[], object | null]>([
+  ['no gap', [], { Absence: 'unreachable' }],
+  ['only an earlier gap', [gapOf(3 * hourMs, 2 * hourMs)], { Absence: 'unreachable' }],
+  [
+    'a kill',
+    [gapOf(exitMs + 9_000, 1_000, killed)],
+    { Absence: 'agent_killed', AbsentMs: exitMs + 8_000, Signal: 'SIGKILL', OutOfMemory: true },
+  ],
+  [
+    'a crash, a short run and a kill',
+    [gapOf(exitMs + 9_000, 50_000, { ranForMs: 2_000 }), gapOf(48_000, 1_000, killed)],
+    { Absence: 'host_crashed', AbsentMs: exitMs + 8_000 },
+  ],
+  ['a reboot long after the network broke', [gapOf(60_000, 1_000)], null],
+  ['a reboot after which the network was broken', [gapOf(exitMs + 9_000, exitMs - 30_000)], null],
+  ['a full disk', [gapOf(exitMs + 9_000, 1_000, { reason: null, isStartKnown: false })], null],
+  ['a last save long before the failure', [gapOf(5 * hourMs, 1_000)], null],
+])('the reason for a failure an hour ago, with %s', (_, gaps, expected) => {
+  harness.failed('web');
+  harness.timeMs += hourMs;
+  expect(explain(gaps)).toEqual(expected && expect.objectContaining(expected));
+});
+
+test('an agent that has lost its record does not blame the network', () => {
+  harness.failed('web');
+  harness.timeMs += hourMs;
+  expect(explain([], 2_000)).toBeNull();
+});
+
+test('an agent that left, and could not save that, does not say that it crashed', () => {
+  harness.left('web');
+  harness.timeMs += 60_000;
+  expect(explain([gapOf(70_000, 0)])).toBeNull();
+});
+
+test('a node that was reaped still gets its reason, until it is retired', () => {
+  harness.failed('web');
+  harness.timeMs += 80 * hourMs;
+  harness.commit({ kind: 'node.reap', v: 1, node: 'web', life: 1 });
+  expect(explain([gapOf(80 * hourMs + 9_000, 0)])).toMatchObject({ Absence: 'host_crashed' });
+  harness.commit({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
+  expect(harness.fsm.state.nodeExits.size).toBe(0);
+});
