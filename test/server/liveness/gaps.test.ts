@@ -34,7 +34,7 @@ function report(gap: RunGap, wallMs = harness.timeMs) {
   const command = absenceCommand(state, state.catalog.node('web')!, gap, wallMs);
   harness.newEvents();
   if (command !== null) harness.commit(command);
-  return harness.events.slice(harness.events.length - harness.newEvents().length);
+  return harness.events.splice(0);
 }
 
 function explain(gaps: RunGap[], recordedForMs = 1_000 * hourMs) {
@@ -119,7 +119,7 @@ test('an agent that has lost its record does not blame the network', () => {
 });
 
 test('an agent that left, and could not save that, does not say that it crashed', () => {
-  harness.left('web');
+  harness.commit({ kind: 'node.left', v: 1, node: 'web', life: 1, cause: 'leave' });
   harness.timeMs += 60_000;
   expect(explain([gapOf(70_000, 0)])).toBeNull();
 });

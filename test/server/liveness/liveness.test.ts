@@ -350,7 +350,8 @@ test.each(['failed', 'left'] as const)(
     expect(proposed).toEqual([]);
     results = {};
     await clock.settleFor(7_000);
-    expect(proposed).toEqual([`node.${state}`]);
+    // The old leave says nothing about why the node is silent now.
+    expect(proposed).toEqual(['node.failed']);
   },
 );
 

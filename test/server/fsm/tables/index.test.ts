@@ -262,7 +262,9 @@ test('a command raises the indexes of the tables that it changes', () => {
   harness.failed('web-2');
   expect(changedTables(harness)).toEqual(['catalog', 'nodeExits', 'problems']);
   harness.commit({ kind: 'node.reap', v: 1, node: 'web-2', life: 1 });
-  expect(changedTables(harness)).toEqual(['catalog', 'nodeExits', 'problems']);
+  expect(changedTables(harness)).toEqual(['catalog', 'problems']);
+  harness.commit({ kind: 'node.retire', v: 1, node: 'web-2', isLeaving: false });
+  expect(changedTables(harness)).toEqual(expect.arrayContaining(['nodeExits', 'problems']));
   expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1']);
 });
 
