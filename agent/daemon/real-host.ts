@@ -9,6 +9,7 @@ import { hostClock } from '../../proto/host-clock.ts';
 import { hostRandom } from '../../proto/host-random.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { tcp } from '../../proto/rpc/tcp.ts';
+import type { ProcessKill } from '../../proto/schema/absence.ts';
 import { DataFolder, type FolderLock } from '../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { startDns } from '../dns/server.ts';
@@ -20,7 +21,7 @@ import { MemoryDisk } from '../host/memory-disk.ts';
 import { makeDataDirPrivate } from '../host/private-data-dir.ts';
 import { startHttp } from '../http/server.ts';
 import type { AgentHost } from '../start/context.ts';
-import { takePreviousKill } from './previous-kill.ts';
+import { countSurvivedKills, runtimeFolder, takePreviousKill } from './previous-kill.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
 /** Data directory in the memory disk of `--dev`. */
@@ -33,6 +34,7 @@ export async function openHost(
 ): Promise<{ host: AgentHost; folder: DataFolder }> {
   const clock = hostClock();
   const random = hostRandom();
+  const previousKill = await askSystemd(config);
   const { disk, lock, onDiskProblem } = openDisk(config, clock);
   // Registered before the first write.
   onDiskProblem?.((problem) => {
@@ -56,7 +58,7 @@ export async function openHost(
     disk,
     network,
     checkHost,
-    previousKill: await takePreviousKill(),
+    previousKill,
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),
     startGossip,
     startHttp,
@@ -65,6 +67,15 @@ export async function openHost(
     defer: setImmediate,
   };
   return { host, folder };
+}
+
+/** Finds out how the previous process ended, and prepares the same answer for the next process. */
+async function askSystemd({ dataDir }: AgentConfig): Promise<ProcessKill | null> {
+  const folder = runtimeFolder();
+  if (folder === null || dataDir === null) return null;
+  const previousKill = await takePreviousKill(folder, dataDir);
+  await countSurvivedKills(folder);
+  return previousKill;
 }
 
 /** What checks need to run programs and connect. Depends on the node id, so a new one is made when that changes. */

@@ -8,6 +8,7 @@ import { Notifier } from '../../proto/notifier.ts';
 import type { EventDraft } from '../../proto/schema/event.ts';
 import { draftEvent } from '../../proto/schema/event-draft.ts';
 import type { LocalEvent } from '../../proto/schema/local-event.ts';
+import { failureSentence, isFailureEvidence, noEvidence } from '../../proto/text/failure-sentence.ts';
 import type { MembershipChange, UserEvent } from '../gossip/membership.ts';
 import { checkEventName, decodeCheckEvent } from './check-event.ts';
 import { decodeStallEvent } from './stall-event.ts';
@@ -119,6 +120,8 @@ const memberEvents: Readonly<
 function fromMembershipChange({ kind, member, evidence }: MembershipChange): EventDraft | undefined {
   const event = memberEvents[kind];
   if (event === undefined) return undefined;
-  // The evidence was sent between threads, so it is plain data.
-  return draftEvent({ ...event, Node: member.name, Evidence: evidence as EventDraft['Evidence'] });
+  if (kind !== 'failed') return draftEvent({ ...event, Node: member.name });
+  // Only the agent that declared the failure has evidence.
+  const Evidence = isFailureEvidence(evidence) ? evidence : noEvidence;
+  return draftEvent({ ...event, Node: member.name, Output: failureSentence(Evidence), Evidence });
 }

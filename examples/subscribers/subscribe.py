@@ -20,6 +20,15 @@ import urllib.request
 IDLE_TIMEOUT_S = 45
 
 
+def reason_of(event):
+    """Why a node has failed, such as ["timeout"], or why it was gone, such as ["host_crashed"]. Empty for other events."""
+    if event["Kind"] == "node.failed":
+        return [event["Evidence"]["Reason"]]
+    if event["Kind"] in ("node.recovered", "node.joined") and "Absence" in (event["Evidence"] or {}):
+        return [event["Evidence"]["Absence"]]
+    return []
+
+
 def read_position(file):
     """Without a file, reading starts with the oldest event. The id of the event log belongs to the offset."""
     try:
@@ -48,7 +57,7 @@ def subscribe(agent, file):
             record = json.loads(line)
             if "Offset" in record:
                 print(record["Offset"], record["Time"], record["Kind"], record["Node"], record["Check"],
-                      f"{record['From']}>{record['To']}", flush=True)
+                      f"{record['From']}>{record['To']}", *reason_of(record), flush=True)
                 write_position(file, record["Offset"], log)
             elif "Gap" in record:
                 print(f"events are missing, read /v1/events/snapshot: {record['Gap']}", file=sys.stderr)

@@ -21,8 +21,10 @@ const client = connect(agents, {
 });
 for await (const record of client.records(readPosition(stateFile))) {
   if ('Offset' in record) {
-    const { Offset, Time, Kind, Node, Check, From, To } = record;
-    console.log(Offset, Time, Kind, Node, Check, `${From}>${To}`);
+    const { Offset, Time, Kind, Node, Check, From, To, Output } = record;
+    // The output of a node's event is a sentence that says why the node has failed, or why it was gone.
+    const reason = Kind.startsWith('node.') && Output !== '' ? [Output] : [];
+    console.log(Offset, Time, Kind, Node, Check, `${From}>${To}`, ...reason);
     writePosition(stateFile, Offset);
   } else if ('Gap' in record) {
     console.error(`events are missing, read /v1/events/snapshot: ${record.Gap.Reason}`);

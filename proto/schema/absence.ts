@@ -34,6 +34,6 @@ export interface AbsenceEvidence {
 export interface ProcessKill {
   /** The name of the signal, such as `SIGKILL`. */
   readonly signal: string;
-  /** True if the kernel or systemd-oomd sent the signal because memory ran out. */
+  /** True if the process was killed because memory ran out. */
   readonly outOfMemory: boolean;
 }

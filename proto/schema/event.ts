@@ -3,7 +3,9 @@
  * All keys but `Suppressed` are always present; those that do not apply are `""`, `0` or `null`.
  */
 import { z } from 'zod';
+import { type AbsenceEvidence, absenceReasons } from './absence.ts';
 import { eventKinds } from './constants.ts';
+import { failureEvidence } from './failure.ts';
 
 export const eventKind = z.enum(eventKinds);
 export type EventKind = z.infer<typeof eventKind>;
@@ -37,6 +39,30 @@ export type EventCause = z.infer<typeof eventCause>;
 const timestamp = z.string().regex(/^$|^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/);
 const count = z.number().int().nonnegative();
 
+/** The schema of `AbsenceEvidence`. It is not in absence.ts, because client agents load that file and must not load zod. */
+export const absenceEvidence = z.strictObject({
+  Absence: z
+    .enum(absenceReasons)
+    .exactOptional()
+    .describe('Why the host was gone. Missing if that is not known for sure.'),
+  AbsentMs: z.number().exactOptional().describe('How long the host was really gone, in milliseconds.'),
+  Signal: z
+    .string()
+    .exactOptional()
+    .describe('The signal that ended a killed agent, such as `SIGKILL`. Only under systemd.'),
+  OutOfMemory: z
+    .boolean()
+    .exactOptional()
+    .describe('True if the agent was killed because memory ran out. Only under systemd.'),
+}) satisfies z.ZodType<AbsenceEvidence>;
+
+/** `Evidence` may be any JSON. The union names the two shapes that subscribers use most, so that the published schemas describe them. */
+const evidence: z.ZodType<z.core.util.JSONType> = z.union([
+  failureEvidence.meta({ id: 'FailureEvidence', description: 'With `node.failed` and `node.evidence`.' }),
+  absenceEvidence.meta({ id: 'AbsenceEvidence', description: 'With `node.recovered` and `node.joined`.' }),
+  z.json(),
+]);
+
 export const healthEvent = z.strictObject({
   Schema: z.literal(1).describe('Version of this record format.'),
   Offset: z
@@ -63,9 +89,13 @@ export const healthEvent = z.strictObject({
     ),
   Output: z
     .string()
-    .describe('Output of the run that changed the status, bounded; a cut is marked in the text.'),
+    .describe(
+      'Output of the run that changed the status, bounded; a cut is marked in the text. For a node, a sentence that says why it has failed, or why it was gone.',
+    ),
   Cause: eventCause.describe('Why it happened.'),
-  Evidence: z.json().describe('Why the node was declared failed (probes and reports), or null.'),
+  Evidence: evidence.describe(
+    'Details that depend on the kind, or null. `node.failed` and `node.evidence` say why the node was declared failed; `node.recovered` and `node.joined` may say why it was gone.',
+  ),
   Ref: count.describe('Offset of the event that this one refers to, or 0.'),
   Life: count.describe(
     'How often the node had come back, counted by the leader; 0 when no node is concerned.',

@@ -71,3 +71,14 @@ export function formatDuration(ms: number): string {
 function decimal(value: number): string {
   return String(Number(value.toFixed(9)));
 }
+
+/** Formats a duration for a sentence that people read: `45 s`, `12 min`, `3 h 20 min`, `2 d 4 h`. */
+export function durationText(ms: number): string {
+  const seconds = Math.round(ms / 1_000);
+  if (seconds < 60) return `${seconds} s`;
+  const minutes = Math.floor(seconds / 60);
+  if (minutes < 60) return `${minutes} min`;
+  const hours = Math.floor(minutes / 60);
+  if (hours < 24) return minutes % 60 === 0 ? `${hours} h` : `${hours} h ${minutes % 60} min`;
+  return hours % 24 === 0 ? `${hours / 24} d` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+}

@@ -2,7 +2,8 @@
 import type { Observation } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { joinNames } from '../../proto/text/join-names.ts';
+import type { FailureEvidence } from '../../proto/schema/failure.ts';
+import { noEvidence } from '../../proto/text/failure-sentence.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { GossipMember } from '../gossip-view.ts';
 import { bestEvidence, currentExits, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
@@ -76,9 +77,14 @@ function isLeaveBelieved(facts: RowFacts, leave: Observation): boolean {
   return facts.leadingMs < catchUpMs && leave.fromAgoMs > facts.leadingMs - newLeaderMs;
 }
 
-function serversEvidence({ row, verification }: RowFacts): Json {
+/** The evidence from the pings of the servers, for a failure about which no agent has sent evidence. */
+function serversEvidence({ row, verification }: RowFacts): FailureEvidence {
   const answers = verification?.answers ?? [];
-  const servers = joinNames(answers.map(({ server }) => server).sort());
-  const how = answers.every(({ result }) => result === 'refused') ? 'connection refused' : 'no answer';
-  return { Reason: `${servers} probed ${row.address}: ${how}.` };
+  if (answers.length === 0) return noEvidence;
+  return {
+    ...noEvidence,
+    Reason: answers.every(({ result }) => result === 'refused') ? 'refused' : 'timeout',
+    Address: row.address,
+    Witnesses: answers.map(({ server }) => server).sort(),
+  };
 }

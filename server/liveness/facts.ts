@@ -86,7 +86,7 @@ export function bestEvidence(
   const isTimeout = verification?.answers.every(({ result }) => result === 'timeout') ?? false;
   const usable = exits.filter(
     ({ evidence }) =>
-      evidence !== null && !(isTimeout && (evidence as { reason?: unknown }).reason === 'refused'),
+      evidence !== null && !(isTimeout && (evidence as { Reason?: unknown }).Reason === 'refused'),
   );
   return usable.find(({ observer }) => observer === row.name) ?? usable[0];
 }

@@ -1,5 +1,7 @@
 /** Makes and compares observations. */
+
 import type { Observation } from '../../proto/rpc.ts';
+import { noEvidence } from '../../proto/text/failure-sentence.ts';
 import type { GossipMember } from '../gossip-view.ts';
 
 /** An entry of the member list of `observer`. */
@@ -9,7 +11,7 @@ export function observationOf(member: GossipMember, observer: string, wallMs: nu
   const source =
     exitReason === undefined
       ? { observer, evidence: null }
-      : { observer: node, evidence: { Reason: `The agent has exited with an error: ${exitReason}` } };
+      : { observer: node, evidence: { ...noEvidence, Reason: 'error', Detail: exitReason } };
   return { node, nodeId, incarnation, state, fromAgoMs, untilAgoMs: null, ...source };
 }
 

@@ -2,7 +2,9 @@
  * Decides whether a node has joined, failed, left or returned. An observation only raises the question: the state of a node changes
  * when the servers have verified it (`verify.ts`). In each table, the first rule that applies decides.
  */
+
 import { isReachable } from '../../proto/schema/member-report.ts';
+import { noEvidence } from '../../proto/text/failure-sentence.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import { type GossipMember, isUp } from '../gossip-view.ts';
 import {
@@ -81,7 +83,8 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
     'another agent has its name',
     ({ row, member }) =>
       member !== undefined && isUp(member) && member.id !== row.id && member.copyOf !== row.id,
-    ({ row, member }) => write(failCommand(row, { Reason: `node id ${member?.id} took the name over` })),
+    ({ row, member }) =>
+      write(failCommand(row, { ...noEvidence, Reason: 'replaced', Detail: member?.id ?? '' })),
   ],
   [
     'one verification without an answer may be due to packet loss',

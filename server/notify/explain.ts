@@ -7,6 +7,7 @@ import { serfHealth } from '../../proto/schema/constants.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { NotifyExplanation } from '../../proto/schema/rpc/notify.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
+import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { missingInstances } from '../fsm/problems/missing-instances.ts';
 import { nodesOf, serviceSubject } from '../fsm/problems/services.ts';
@@ -23,7 +24,6 @@ import { activeRecipient, recipientsOf } from './routing.ts';
 import { hasParent } from './suppression/dependencies.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
 import { suppressedBy } from './suppression/suppression.ts';
-import { durationText } from './text/message-text.ts';
 
 /** Returns a function for each of the open `problems`. A receiver counts as notified when it has accepted the notification. */
 export function notificationsOf(

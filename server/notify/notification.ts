@@ -14,7 +14,7 @@ export interface Alert {
   readonly name: string;
   /** Status of a check (`critical`, `warning`, `stale`, `passing`) or state of a node (`failed`, `left`, `alive`). */
   readonly status: string;
-  /** Output of the check, or the evidence for the failed node in one sentence. */
+  /** Output of the check. For a node, one sentence: why it was declared failed or, after its return, why it was gone. */
   readonly output: string;
   /** Start of the problem, Unix milliseconds. */
   readonly sinceMs: number;

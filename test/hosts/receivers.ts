@@ -9,6 +9,7 @@ import type { Router } from './router.ts';
 interface Notification {
   readonly Kind: string;
   readonly Title: string;
+  readonly Text: string;
   readonly Alerts: readonly { readonly Node: string; readonly Check: string }[];
 }
 
@@ -16,13 +17,16 @@ interface Notification {
 export class Webhook {
   /** A line such as `firing web-1 service:shop` or `resolved web-1` for each request, also for one that is a repetition. */
   readonly heard: string[] = [];
+  /** The text of each request, in the same order. */
+  readonly texts: string[] = [];
 
   /** Starts to listen, and writes the receiver into the configuration of the servers. Call it before their agents start. */
   async start(router: Router, servers: readonly Host[]): Promise<void> {
     const server = createServer(async (request, response) => {
-      const { Kind, Title, Alerts } = (await json(request)) as Notification;
+      const { Kind, Title, Text, Alerts } = (await json(request)) as Notification;
       const subjects = Alerts.map(({ Node, Check }) => `${Node} ${Check}`.trim()).join(', ');
       this.heard.push(`${Kind} ${subjects || Title}`);
+      this.texts.push(Text);
       response.end();
     });
     await router.listen(server, 80);

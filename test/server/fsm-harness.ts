@@ -15,6 +15,7 @@ import { Fsm } from '../../server/fsm/fsm.ts';
 import type { CommandResult } from '../../server/fsm/outcome.ts';
 import { catalogRead } from '../../server/reads/catalog.ts';
 import { resultOf } from '../../server/reads/read.ts';
+import { declaredBy } from '../proto/failures.ts';
 import { type Definitions, sourcesOf } from './fleet/sources.ts';
 
 export const startMs = Date.parse('2026-11-22T03:12:00.000Z');
@@ -66,7 +67,7 @@ export class FsmHarness {
   }
 
   failed(node: string, life = 1): CommandResult {
-    return this.commit({ kind: 'node.failed', v: 1, node, life, evidence: { accuser: 'web-2' } });
+    return this.commit({ kind: 'node.failed', v: 1, node, life, evidence: declaredBy('web-2') });
   }
 
   journal(node: string, records: JournalRecord[], journalId = `journal-${node}`): CommandResultOf<'journal'> {

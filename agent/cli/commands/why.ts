@@ -1,9 +1,10 @@
-/** `rollcall why NODE`: the evidence for the latest failure of a node, and who cannot reach it now. */
+/** `rollcall why NODE`: shows the evidence for the latest failure of a node, why the node was gone, and who cannot reach it now. */
 
 import { Command } from 'commander';
 import { builtInChecks, isLivenessCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
+import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
 import type { ApiCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { readLocal, searchLog } from '../events/event-client.ts';
@@ -17,7 +18,7 @@ import { Exit, exitFailed, type Io, isTerminal, stripControlChars } from '../ter
 const pageEvents = 20;
 /** More than an agent keeps of what it gets by gossip. */
 const localEventsMax = 100_000;
-const kinds = ['node.failed', 'node.evidence', 'node.recovered', 'node.left', 'node.reaped'];
+const kinds = ['node.failed', 'node.evidence', 'node.recovered', 'node.joined', 'node.left', 'node.reaped'];
 
 export function command(io: Io): Command {
   return withAgent(new Command())
@@ -85,9 +86,17 @@ async function printFromLog(
   const failed = events.findLast((event) => event.Kind === 'node.failed');
   if (warning !== undefined && options.format !== 'json')
     await io.print(`Warning since ${warning.LastChange}: ${stripControlChars(warning.Output)}\n`);
-  if (warning !== undefined && failed === undefined)
-    return options.format === 'json' ? printJson(io, [warning]) : undefined;
   if (failed === undefined) {
+    // A reboot or a restart is no failure, but whoever asks probably wants to know about it.
+    const returned = events.findLast(({ To, Output }) => To === 'alive' && Output !== '');
+    const found = [returned, warning].filter((each) => each !== undefined);
+    if (found.length > 0 && options.format === 'json') return printJson(io, found);
+    if (returned !== undefined) {
+      const when = `${whenOf(returned, io)} (event ${returned.Offset})`;
+      await io.print(`There is no failure of ${stripControlChars(node)} ${inLog(logSince)}.\n`);
+      await io.print(`It returned at ${when}.\n  ${stripControlChars(returned.Output)}\n`);
+    }
+    if (found.length > 0) return;
     if (!(await requireNode(apiOf(options, io), node))) await warnIfHidden(apiOf(options, io), io);
     throw noFailure(node, inLog(logSince));
   }
@@ -101,10 +110,9 @@ async function printFromLog(
   await io.print(
     `${stripControlChars(node)} was declared failed at ${whenOf(failed, io)} (event ${failed.Offset}).\n`,
   );
-  for (const event of evidence)
-    if (event.Evidence !== null) await io.print(formatEvidence(event.Evidence, io.display));
-  if (evidence.every((event) => event.Evidence === null))
-    await io.print('  The event log has no evidence for it.\n');
+  for (const event of evidence.filter(hasEvidence))
+    await io.print(formatEvidence(event.Evidence, io.display));
+  if (!evidence.some(hasEvidence)) await io.print('  The event log has no evidence for it.\n');
   await printSince(since, io);
 }
 
@@ -127,11 +135,15 @@ async function printFromGossip(
   await io.print(`The event log cannot be read (${reason.message}). This agent received by gossip:\n`);
   await io.print(`${stripControlChars(node)} was declared failed at ${whenOf(failed, io)}.\n`);
   await io.print(
-    failed.Evidence === null
-      ? '  Another agent declared the failure and has the evidence.\n'
-      : formatEvidence(failed.Evidence, io.display),
+    hasEvidence(failed)
+      ? formatEvidence(failed.Evidence, io.display)
+      : '  Another agent declared the failure and has the evidence.\n',
   );
   await printSince(events.slice(at + 1), io);
+}
+
+function hasEvidence({ Evidence }: HealthEvent | LocalEvent): boolean {
+  return isFailureEvidence(Evidence) ? Evidence.Reason !== 'unknown' : Evidence !== null;
 }
 
 async function printSince(events: readonly (HealthEvent | LocalEvent)[], io: Io): Promise<void> {
@@ -140,7 +152,7 @@ async function printSince(events: readonly (HealthEvent | LocalEvent)[], io: Io)
     await io.print(`${formatRecord(event, { display: io.display, isLive: false })}\n`);
 }
 
-/** The full time, since the evidence has times too, and on a terminal also the age. */
+/** Returns the full time of the event, so that it can be compared with the times in the evidence. On a terminal, the age follows. */
 function whenOf({ Time }: HealthEvent | LocalEvent, { display }: Io): string {
   return isTerminal(display) ? `${Time}, ${ago(Time)}` : Time;
 }
@@ -150,9 +162,9 @@ function noFailure(node: string, where: string): Exit {
 }
 
 interface NodeEvents {
-  /** Oldest first. They reach back at least to the latest failure. */
+  /** The events of the node, oldest first. They reach back at least to the latest failure. */
   readonly events: readonly HealthEvent[];
-  /** Without a failure: the time of the oldest event in the log; '' if none has been deleted. */
+  /** The time of the oldest event in the log, if no failure was found; '' if no event has been deleted. */
   readonly logSince: string;
 }
 

@@ -7,7 +7,8 @@ import { paintStatus } from './colors.ts';
 import { cutEnd, cutMiddle, widthOf, wrap } from './width.ts';
 
 const outputCharactersMax = 120;
-/** Below the offset and its gap. */
+const sentenceKinds = ['session.ended', 'node.recovered', 'node.joined'];
+/** The indentation of further lines: the width of the offset and of the gap after it. */
 const indent = ' '.repeat(8);
 
 export interface EventFormat {
@@ -54,8 +55,8 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
   };
   for (const fact of facts) if (fact !== '') add(stripControlChars(fact), cutMiddle);
   lines.push(lines.pop()!.trimEnd());
-  // Its keys are at the end of the text.
-  if (event.Kind === 'session.ended')
+  // These outputs are sentences of rollcall that end with what matters, such as the keys of a session, so they are not cut.
+  if (output !== '' && sentenceKinds.includes(event.Kind))
     for (const part of wrap(output, display.columns - indent.length)) add(part, cutEnd);
   else if (output !== '') add(cutEnd(output, outputCharactersMax), cutEnd);
   const text = lines.join('\n');

@@ -1,24 +1,21 @@
-/** The evidence of a `node.failed` event as text. */
+/** Formats the `Evidence` of an event for the terminal. */
 
+import type { FailedProbe, FailureEvidence, GossipDetails } from '../../../proto/schema/failure.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import { evidenceReason } from '../../../proto/text/evidence-reason.ts';
+import { failureSentence, isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
-import type { FailureEvidence } from '../../gossip/detector/explain-failure.ts';
 import { plainDisplay, stripControlChars } from '../terminal.ts';
 import { wrap } from './width.ts';
 
-type Probe = NonNullable<FailureEvidence['lastProbe']>;
-type Evidence = FailureEvidence & { readonly lastProbe: Probe };
-
-/** Indented lines with a newline at the end. Evidence in another format (of an older or newer agent) is shown as JSON. */
+/** Returns indented lines with a newline at the end. Evidence that is neither of a failed node nor of a target is shown as JSON. */
 export function formatEvidence(evidence: unknown, { columns } = plainDisplay): string {
-  const lines = isKnownFormat(evidence)
+  const lines = isFailureEvidence(evidence)
     ? describe(evidence)
-    : (agentLines(evidence) ?? [evidenceReason(evidence) ?? JSON.stringify(evidence)]);
+    : (agentLines(evidence) ?? [JSON.stringify(evidence)]);
   return `${lines.map((line) => `  ${wrap(stripControlChars(line), columns - 4).join('\n    ')}`).join('\n')}\n`;
 }
 
-/** What each agent saw of a target; null for other evidence, and if there was no agent. */
+/** Returns a line for each agent that checks a target, with what the agent saw. Null for other evidence, and if there was no agent. */
 export function agentLines(evidence: unknown): string[] | null {
   const agents = isRecord(evidence) && Array.isArray(evidence.Agents) ? evidence.Agents.filter(isRecord) : [];
   const lines = agents.map(
@@ -27,49 +24,39 @@ export function agentLines(evidence: unknown): string[] | null {
   return lines.length === 0 ? null : lines;
 }
 
-function isKnownFormat(evidence: unknown): evidence is Evidence {
-  if (!isRecord(evidence)) return false;
-  const { confirmations, lastProbe, suspicion } = evidence;
-  return (
-    isRecord(suspicion) &&
-    Array.isArray(confirmations) &&
-    isRecord(lastProbe) &&
-    Array.isArray(lastProbe.helpers)
-  );
-}
-
-/** What happened at one time; only the first line shows the time. */
+/** What happened at one time. Only the first line shows the time. */
 interface Entry {
   readonly at: string;
   readonly lines: readonly string[];
 }
 
-function describe(evidence: Evidence): string[] {
-  const { firstProbe, lastProbe } = evidence;
-  const probes =
-    firstProbe === null || firstProbe.at === lastProbe.at ? [lastProbe] : [firstProbe, lastProbe];
+function describe(evidence: FailureEvidence): string[] {
+  const { Gossip, DeclaredBy } = evidence;
+  if (Gossip === null) return [failureSentence(evidence)];
+  const { FirstProbe, LastProbe } = Gossip;
+  const probes = FirstProbe?.At === LastProbe?.At ? [LastProbe] : [FirstProbe, LastProbe];
   const entries = [
-    ...probes.map((each) => describeProbe(evidence, each)),
-    describeSuspicion(evidence),
-    describeFailure(evidence),
+    ...probes.flatMap((probe) => (probe === null ? [] : describeProbe(DeclaredBy, probe))),
+    describeSuspicion(Gossip),
+    describeFailure(evidence, Gossip),
   ];
   const sorted = entries.toSorted((one, other) => Date.parse(one.at) - Date.parse(other.at));
   return [
     ...sorted.flatMap(({ at, lines: [first, ...more] }) => [`${at}  ${first}`, ...more]),
-    describeHealth(evidence),
+    describeHealth(DeclaredBy, Gossip),
   ];
 }
 
-function describeProbe({ declaredBy }: Evidence, { at, address, timeoutMs, helpers, tcp }: Probe): Entry {
+function describeProbe(agent: string, { At, Address, TimeoutMs, Helpers, Tcp }: FailedProbe): Entry {
   const outcome =
-    tcp === 'refused'
+    Tcp === 'refused'
       ? ': no answer over UDP, connection refused over TCP.'
-      : `: no answer within ${timeoutMs} ms.`;
-  const lines = [`${declaredBy} probed ${address}${outcome}`];
-  const results = helpers.map(({ name, result }) => `${name} (${helperResults[result] ?? result})`);
+      : `: no answer within ${TimeoutMs} ms.`;
+  const lines = [`${agent} probed ${Address}${outcome}`];
+  const results = Helpers.map(({ Name, Result }) => `${Name} (${helperResults[Result] ?? Result})`);
   if (results.length > 0) lines.push(`Indirect pings: ${results.join(', ')}.`);
-  if (tcp !== 'not tried' && tcp !== 'refused') lines.push(`TCP ping: ${tcpResults[tcp] ?? tcp}.`);
-  return { at, lines };
+  if (Tcp !== 'not tried' && Tcp !== 'refused') lines.push(`TCP ping: ${tcpResults[Tcp] ?? Tcp}.`);
+  return { at: At, lines };
 }
 
 const tcpResults: Readonly<Record<string, string>> = { 'no reply': 'connected, but no reply' };
@@ -80,27 +67,30 @@ const helperResults: Readonly<Record<string, string>> = {
   refused: 'connection refused',
 };
 
-function describeSuspicion({ suspectedBy, suspectedAt, suspicion, confirmations }: Evidence): Entry {
-  const { minMs, maxMs, confirmationsRequired } = suspicion;
-  const timeout = minMs === maxMs ? duration(minMs) : `${duration(minMs)} to ${duration(maxMs)}`;
-  const lines = [`${suspectedBy} suspected it; suspicion timeout ${timeout}.`];
-  const confirmed = confirmations.map(({ from, afterMs }) => `${from} after ${duration(afterMs)}`);
+function describeSuspicion({ SuspectedBy, SuspectedAt, Suspicion, Confirmations }: GossipDetails): Entry {
+  const { MinMs, MaxMs, ConfirmationsRequired } = Suspicion;
+  const timeout = MinMs === MaxMs ? duration(MinMs) : `${duration(MinMs)} to ${duration(MaxMs)}`;
+  const lines = [`${SuspectedBy} suspected it; suspicion timeout ${timeout}.`];
+  const confirmed = Confirmations.map(({ From, AfterMs }) => `${From} after ${duration(AfterMs)}`);
   if (confirmed.length > 0) lines.push(`Confirmed by ${confirmed.join(', ')}.`);
-  else if (confirmationsRequired > 0) lines.push('No other member confirmed it.');
-  return { at: suspectedAt, lines };
+  else if (ConfirmationsRequired > 0) lines.push('No other member confirmed it.');
+  return { at: SuspectedAt, lines };
 }
 
-function describeFailure({ declaredBy, reason, failedAt, suspicion }: Evidence): Entry {
-  const why = reason === 'refused' ? 'the process is gone' : 'it did not refute the suspicion';
+function describeFailure(
+  { DeclaredBy, Reason }: FailureEvidence,
+  { FailedAt, Suspicion }: GossipDetails,
+): Entry {
+  const why = Reason === 'refused' ? 'the process is gone' : 'it did not refute the suspicion';
   return {
-    at: failedAt,
-    lines: [`${declaredBy} declared it failed after ${duration(suspicion.durationMs)}: ${why}.`],
+    at: FailedAt,
+    lines: [`${DeclaredBy} declared it failed after ${duration(Suspicion.DurationMs)}: ${why}.`],
   };
 }
 
-function describeHealth({ declaredBy, healthScore, loopLagMs, members }: Evidence): string {
-  const stall = loopLagMs < 1 ? 'no stall' : `longest stall ${duration(loopLagMs)}`;
-  return `Health of ${declaredBy}: score ${healthScore} (0 is healthy), ${stall}; it knew ${members} members.`;
+function describeHealth(agent: string, { HealthScore, LoopLagMs, Members }: GossipDetails): string {
+  const stall = LoopLagMs < 1 ? 'no stall' : `longest stall ${duration(LoopLagMs)}`;
+  return `Health of ${agent}: score ${HealthScore} (0 is healthy), ${stall}; it knew ${Members} members.`;
 }
 
 function duration(ms: number): string {

@@ -91,7 +91,11 @@ export const tabs: readonly Tab[] = [
       (events.value ?? []).map(({ Offset, Time, Kind, Node, Service, Check, To, Output, Evidence }) => ({
         key: String(Offset),
         cells: [ago(Time, nowMs), Kind, Node, Service, Check, To, firstLine(Output)],
-        details: () => `Event ${Offset} at ${Time}\n${Evidence === null ? Output : formatEvidence(Evidence)}`,
+        details: () => {
+          // The output of a node's return already says in words what its evidence contains.
+          const showsOutput = Evidence === null || (To === 'alive' && Output !== '');
+          return `Event ${Offset} at ${Time}\n${showsOutput ? Output : formatEvidence(Evidence)}`;
+        },
       })),
   },
 ];

@@ -1,5 +1,6 @@
-/** The evidence that is published with `node.failed`: plain data, because it becomes part of the event log. */
+/** Collects the evidence for a failure that this agent declares. The evidence is plain data, because it becomes part of the event log. */
 
+import type { FailedProbe, FailureEvidence } from '../../../proto/schema/failure.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { ProbeEvidence } from './evidence.ts';
@@ -7,43 +8,55 @@ import type { LocalFailure } from './suspicion.ts';
 
 export function explainFailure(
   { awareness, localNode, members, timers }: GossipCore,
-  { suspicion, reason, evidence }: LocalFailure,
-) {
-  const record = members.record(suspicion.number);
+  { suspicion, reason, evidence: lastProbe }: LocalFailure,
+): FailureEvidence {
   const nowMs = timers.nowMs();
+  // A helper that did not reply knows nothing about the node.
+  const helpers = lastProbe?.helpers.filter(({ result }) => result !== 'timeout') ?? [];
+  const witnesses = new Set([
+    ...suspicion.confirmations.map(({ from }) => from),
+    ...helpers.map(({ name }) => name),
+  ]);
+  witnesses.delete(localNode.name);
   return {
-    node: record.name,
-    nodeId: record.id,
-    incarnation: suspicion.incarnation,
-    declaredBy: localNode.name,
-    suspectedBy: suspicion.suspectedBy,
-    reason,
-    suspectedAt: isoTime(timers.toWallMs(suspicion.startedMs)),
-    failedAt: isoTime(timers.toWallMs(nowMs)),
-    suspicion: {
-      minMs: Math.round(suspicion.minMs),
-      maxMs: Math.round(suspicion.maxMs),
-      durationMs: Math.round(nowMs - suspicion.startedMs),
-      confirmationsRequired: suspicion.confirmationsRequired,
+    Reason: reason,
+    Detail: '',
+    Address: (lastProbe ?? suspicion.evidence)?.address ?? '',
+    DeclaredBy: localNode.name,
+    Witnesses: [...witnesses],
+    Gossip: {
+      NodeId: members.record(suspicion.number).id,
+      Incarnation: suspicion.incarnation,
+      SuspectedBy: suspicion.suspectedBy,
+      SuspectedAt: isoTime(timers.toWallMs(suspicion.startedMs)),
+      FailedAt: isoTime(timers.toWallMs(nowMs)),
+      Suspicion: {
+        MinMs: Math.round(suspicion.minMs),
+        MaxMs: Math.round(suspicion.maxMs),
+        DurationMs: Math.round(nowMs - suspicion.startedMs),
+        ConfirmationsRequired: suspicion.confirmationsRequired,
+      },
+      Confirmations: suspicion.confirmations.map(({ from, afterMs }) => ({
+        From: from,
+        AfterMs: Math.round(afterMs),
+      })),
+      FirstProbe: describeProbe(suspicion.evidence),
+      LastProbe: describeProbe(lastProbe),
+      HealthScore: awareness.score,
+      LoopLagMs: Math.round(awareness.loopLagMs(nowMs)),
+      Members: members.count,
     },
-    confirmations: suspicion.confirmations.map(({ from, afterMs }) => ({
-      from,
-      afterMs: Math.round(afterMs),
-    })),
-    // The probe that raised the suspicion, if it was our own, and the one that confirmed the failure.
-    firstProbe: describeProbe(suspicion.evidence),
-    lastProbe: describeProbe(evidence),
-    // Health of this agent: 0 is healthy. The longest stall of its event loop within the last minute.
-    healthScore: awareness.score,
-    loopLagMs: Math.round(awareness.loopLagMs(nowMs)),
-    members: members.count,
   };
 }
 
-export type FailureEvidence = ReturnType<typeof explainFailure>;
-
-function describeProbe(evidence: ProbeEvidence | null) {
-  if (evidence === null) return null;
-  const { atMs, ...rest } = evidence;
-  return { at: isoTime(atMs), ...rest };
+function describeProbe(probe: ProbeEvidence | null): FailedProbe | null {
+  if (probe === null) return null;
+  return {
+    At: isoTime(probe.atMs),
+    Address: probe.address,
+    TimeoutMs: probe.timeoutMs,
+    IntervalMs: probe.intervalMs,
+    Helpers: probe.helpers.map(({ name, result }) => ({ Name: name, Result: result })),
+    Tcp: probe.tcp,
+  };
 }

@@ -6,7 +6,7 @@ import { At } from '../parts/since.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
 
-/** For events without a status of their own. */
+/** The status whose icon is shown for an event that has no `To`. */
 const statusOfKind: Partial<Record<HealthEvent['Kind'], string>> = {
   'node.evidence': 'failed',
   'session.ended': 'warning',
@@ -74,7 +74,15 @@ function Sentence({ event, checkName }: { event: HealthEvent; checkName: string 
     case 'node.failed':
       return (
         <>
-          {node} <b>failed</b>
+          {node} <b>failed</b>. {output}
+        </>
+      );
+    case 'node.recovered':
+    case 'node.joined':
+      return (
+        <>
+          {node} {Kind.slice('node.'.length)}
+          {output !== '' && `. ${output}`}
         </>
       );
     case 'leader.elected':

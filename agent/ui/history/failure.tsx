@@ -1,12 +1,11 @@
-/** Why the node was declared failed the last time (`rollcall why`). */
+/** Shows why a node was declared failed the last time and, after its return, why it was gone. `rollcall why` prints the same. */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { evidenceReason } from '../../../proto/text/evidence-reason.ts';
 import { At } from '../parts/since.tsx';
 import { tellFailure } from '../text/failure-story.ts';
 import { formatClock } from '../text/time.ts';
 import { useEvents } from './recorded-events.tsx';
 
-/** Evidence can arrive late, also for an earlier failure. */
+/** How many `node.evidence` events are searched. The newest may belong to an earlier failure, because evidence can arrive late. */
 const evidenceMax = 10;
 
 export function FailureStorySection({ node, isFailed }: { node: string; isFailed: boolean }) {
@@ -18,18 +17,28 @@ export function FailureStorySection({ node, isFailed }: { node: string; isFailed
         {isFailed ? 'Why it was declared failed' : 'Its last failure'},{' '}
         <At ms={Date.parse(failure.ObservedAt || failure.Time)} />
       </h2>
+      {!isFailed && <Return failure={failure} />}
       <Story failure={failure} />
     </section>
+  );
+}
+
+/** Shows why the host was gone, if its agent could say so when it recovered from this failure. */
+function Return({ failure }: { failure: HealthEvent }) {
+  const recovery = useEvents({ node: failure.Node, kind: 'node.recovered' }, 1)?.Events[0]?.Event;
+  if (recovery === undefined || recovery.Offset < failure.Offset || recovery.Output === '') return null;
+  return (
+    <p>
+      <strong>{recovery.Output}</strong>
+    </p>
   );
 }
 
 function Story({ failure }: { failure: HealthEvent }) {
   const added = useEvents({ node: failure.Node, kind: 'node.evidence' }, evidenceMax)?.Events;
   const evidence = added?.find(({ Event }) => Event.Ref === failure.Offset)?.Event.Evidence;
-  if (added === undefined && failure.Evidence === null) return null;
-  const story = tellFailure(failure.Evidence) ?? tellFailure(evidence);
-  if (story === null)
-    return <p>{evidenceReason(failure.Evidence) ?? 'The event log has no evidence for it.'}</p>;
+  const story = tellFailure(failure.Node, failure.Evidence) ?? tellFailure(failure.Node, evidence);
+  if (story === null) return added === undefined ? null : <p>{failure.Output}</p>;
   return (
     <>
       <p>

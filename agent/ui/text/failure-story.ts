@@ -1,29 +1,7 @@
-/** The evidence of a failed node in sentences that a tired person understands: what was tried, by whom, and when. */
+/** Turns the evidence of a failed node into sentences for the web page: what was tried, by whom, and when. */
+import type { FailedProbe, GossipDetails } from '../../../proto/schema/failure.ts';
+import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
 import { formatAge } from './time.ts';
-
-/** The parts of a `node.failed` event's `Evidence` that the story uses; see `agent/gossip/detector/explain-failure.ts`. */
-interface Evidence {
-  readonly node: string;
-  readonly declaredBy: string;
-  readonly suspectedBy: string;
-  readonly reason: string;
-  readonly suspectedAt: string;
-  readonly failedAt: string;
-  readonly suspicion: { readonly durationMs: number; readonly confirmationsRequired: number };
-  readonly confirmations: ReadonlyArray<{ readonly from: string }>;
-  readonly firstProbe: Probe | null;
-  readonly lastProbe: Probe;
-  readonly healthScore: number;
-  readonly loopLagMs: number;
-}
-
-interface Probe {
-  readonly at: string;
-  readonly address: string;
-  readonly timeoutMs: number;
-  readonly helpers: ReadonlyArray<{ readonly name: string; readonly result: string }>;
-  readonly tcp: string;
-}
 
 export interface StoryStep {
   readonly atMs: number;
@@ -31,66 +9,63 @@ export interface StoryStep {
 }
 
 export interface FailureStory {
-  /** What it means, in one sentence. */
+  /** What the failure means, in one sentence. */
   readonly summary: string;
   readonly steps: readonly StoryStep[];
   /** A reason to doubt the failure; '' if there is none. */
   readonly doubt: string;
 }
 
-/** Null for evidence that another version of rollcall has written. */
-export function tellFailure(value: unknown): FailureStory | null {
-  if (!isEvidence(value)) return null;
-  const { firstProbe, lastProbe, declaredBy, suspectedBy, confirmations, suspicion } = value;
-  const isSame = firstProbe === null || firstProbe.at === lastProbe.at;
-  const probes = isSame ? [lastProbe] : [firstProbe, lastProbe];
-  const agreed = confirmations.map(({ from }) => from);
+/** Returns null if the evidence has no details from gossip. The `Output` of the event then says all that is known. */
+export function tellFailure(node: string, evidence: unknown): FailureStory | null {
+  if (!isFailureEvidence(evidence) || evidence.Gossip === null) return null;
+  const { DeclaredBy, Gossip } = evidence;
+  const { FirstProbe, LastProbe, Suspicion } = Gossip;
+  const probes = FirstProbe?.At === LastProbe?.At ? [LastProbe] : [FirstProbe, LastProbe];
+  const agreed = Gossip.Confirmations.map(({ From }) => From);
   const others =
     agreed.length > 0
       ? `${list(agreed)} could not reach it either.`
-      : suspicion.confirmationsRequired > 0
+      : Suspicion.ConfirmationsRequired > 0
         ? 'No other member confirmed it.'
         : '';
+  const isCrash = evidence.Reason === 'refused';
   const steps = [
-    ...probes.map((probe) => ({ atMs: Date.parse(probe.at), text: tellProbe(declaredBy, probe) })),
+    ...probes.flatMap((probe) =>
+      probe === null ? [] : { atMs: Date.parse(probe.At), text: tellProbe(DeclaredBy, probe) },
+    ),
     {
-      atMs: Date.parse(value.suspectedAt),
-      text: `${suspectedBy} suspected that it had failed. ${others}`.trim(),
+      atMs: Date.parse(Gossip.SuspectedAt),
+      text: `${Gossip.SuspectedBy} suspected that it had failed. ${others}`.trim(),
     },
     {
-      atMs: Date.parse(value.failedAt),
-      text: `${declaredBy} declared it failed: in ${formatAge(suspicion.durationMs)} it did not contradict.`,
+      atMs: Date.parse(Gossip.FailedAt),
+      text: isCrash
+        ? `${DeclaredBy} declared it failed.`
+        : `${DeclaredBy} declared it failed: in ${formatAge(Suspicion.DurationMs)} it did not contradict.`,
     },
   ];
-  const isCrash = value.reason === 'refused';
-  if (isCrash) steps[steps.length - 1]!.text = `${declaredBy} declared it failed.`;
   return {
     summary: isCrash
-      ? `The host of ${value.node} responds, but the agent on it is not running.`
-      : `${value.node} did not respond to any member: the host is down, or the network to it is.`,
+      ? `The host of ${node} responds, but the agent on it is not running.`
+      : `${node} did not respond to any member: the host is down, or the network to it is.`,
     steps: steps.sort((a, b) => a.atMs - b.atMs),
-    doubt: doubtOf(value),
+    doubt: doubtOf(DeclaredBy, Gossip),
   };
 }
 
-function isEvidence(value: unknown): value is Evidence {
-  if (typeof value !== 'object' || value === null) return false;
-  const { lastProbe, suspicion, confirmations } = value as Partial<Evidence>;
-  return Array.isArray(lastProbe?.helpers) && typeof suspicion === 'object' && Array.isArray(confirmations);
-}
-
-function tellProbe(by: string, { address, timeoutMs, helpers, tcp }: Probe): string {
-  if (tcp === 'refused') return `${by} pinged ${address}: no answer, and the connection was refused.`;
+function tellProbe(agent: string, { Address, TimeoutMs, Helpers, Tcp }: FailedProbe): string {
+  if (Tcp === 'refused') return `${agent} pinged ${Address}: no answer, and the connection was refused.`;
   const asked =
-    helpers.length === 0 ? '' : ` ${list(helpers.map(({ name }) => name))} tried too, without an answer.`;
-  return `${by} pinged ${address}: no answer within ${timeoutMs} ms.${asked}`;
+    Helpers.length === 0 ? '' : ` ${list(Helpers.map(({ Name }) => Name))} tried too, without an answer.`;
+  return `${agent} pinged ${Address}: no answer within ${TimeoutMs} ms.${asked}`;
 }
 
-/** An overloaded agent may be the one with the trouble. */
-function doubtOf({ declaredBy, healthScore, loopLagMs }: Evidence): string {
-  if (healthScore === 0 && loopLagMs < 500) return '';
-  const stall = loopLagMs < 500 ? '' : ` It had stood still for ${formatAge(Math.max(1_000, loopLagMs))}.`;
-  return `${declaredBy} had trouble itself at that time, so look at it too.${stall}`;
+/** If the agent that declared the failure was overloaded, it may have missed the answers of a healthy node. */
+function doubtOf(agent: string, { HealthScore, LoopLagMs }: GossipDetails): string {
+  if (HealthScore === 0 && LoopLagMs < 500) return '';
+  const stall = LoopLagMs < 500 ? '' : ` It had stood still for ${formatAge(Math.max(1_000, LoopLagMs))}.`;
+  return `${agent} had trouble itself at that time, so look at it too.${stall}`;
 }
 
 function list(names: readonly string[]): string {

@@ -82,7 +82,7 @@ async function remove(group: string): Promise<void> {
 }
 
 /** Folder of the control group that contains the process; null without cgroup v2. See cgroups(7). */
-async function findGroup(proc: string): Promise<string | null> {
+export async function findGroup(proc: string): Promise<string | null> {
   const group = /^0::(.*)$/m.exec(await readFile(`${proc}/cgroup`, 'utf8'))?.[1];
   const mounts = parseMountinfo(await readFile(`${proc}/mountinfo`, 'utf8'));
   const mount = mounts.find(({ type }) => type === 'cgroup2');

@@ -4,7 +4,7 @@ import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { isExitRecorded, type NodeExitsState, recordExit, recordReturn } from '../tables/node-exits.ts';
 import { putCheck } from './checks.ts';
-import { failedOutput } from './nodes.ts';
+import { failureFields } from './failure-fields.ts';
 import { putService } from './services.ts';
 
 /** Times are Unix milliseconds of the leader's clock. */
@@ -33,9 +33,8 @@ export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsen
     Node,
     From: 'alive',
     To: state,
-    Output: state === 'failed' ? failedOutput : '',
     Cause: 'late',
-    Evidence: body.evidence,
+    ...(state === 'failed' && failureFields(body.evidence)),
     Life: life,
   });
   recordExit(change, row, offset, body.goneMs);

@@ -1,4 +1,5 @@
 /** Commands that the leader proposes from gossip. They have no effect if the node has rejoined since. */
+
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -9,6 +10,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { expectBack } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
+import { failureFields } from './failure-fields.ts';
 import {
   deleteNode,
   failedOutput,
@@ -59,9 +61,8 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
     Node: row.name,
     From: row.state,
     To: 'failed',
-    Output: failedOutput,
     Cause: observedMs === undefined ? 'probe' : 'late',
-    Evidence: body.evidence,
+    ...failureFields(body.evidence),
     Life: row.life,
   });
   recordExit(change, row, offset, observedMs ?? change.timeMs);

@@ -14,6 +14,7 @@ import { isSameData } from '../plain-data.ts';
 import { writeCheck } from './checks.ts';
 import { putConsulService } from './servers.ts';
 
+/** The outputs of the check `serfHealth`. Clients of Consul know the first two, so they must not change. */
 export const aliveOutput = 'Agent alive and reachable';
 export const failedOutput = 'Agent not live or unreachable';
 export const leftOutput = 'Agent left the cluster';

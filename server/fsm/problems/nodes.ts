@@ -1,12 +1,13 @@
 /** Problems of nodes. A node that has failed or was shut down is expected back until it is retired. */
+
 import { isMaintenanceId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { missingAfterDefaultMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { FailureEvidence } from '../../../proto/schema/failure.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { resumeChecks } from './checks.ts';
-import { evidenceSentence } from './evidence-sentence.ts';
-import { end, fail, momentOf, type ProblemChange, pause, put } from './lifecycle.ts';
+import { end, fail, momentOf, outputLengthMax, type ProblemChange, pause, put } from './lifecycle.ts';
 import { serviceSubject } from './services.ts';
 import { type AbsentNode, rowsOf } from './state.ts';
 import { subjectOf } from './subject.ts';
@@ -69,10 +70,9 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
 
 export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
-  const { Node: node } = event;
+  const { Node: node, Output: output } = event;
   const at = momentOf(change, event);
   const own = state.problems.get(node)?.get('');
-  const output = evidenceSentence(event.Evidence) || event.Output;
   const absent = state.absentNodes.get(node);
   switch (event.Kind) {
     case 'node.failed':
@@ -82,13 +82,16 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
       return;
     }
     case 'node.evidence':
-      if (own?.status === 'failed' && output !== '') put(change, { ...own, output });
+      // Evidence that says nothing must not replace the sentence of the failure.
+      if (own?.status === 'failed' && (event.Evidence as FailureEvidence).Reason !== 'unknown')
+        put(change, { ...own, output: output.slice(0, outputLengthMax) });
       return;
     case 'node.joined':
     case 'node.recovered':
       state.absentNodes.delete(node);
       state.retiringNodes.delete(node);
-      end(change, own, at, 'alive');
+      // The output says why the host was gone, and becomes the text of the recovery notification.
+      end(change, own, at, 'alive', output);
       resumeChecks(change, node, at);
       return;
     case 'node.left':

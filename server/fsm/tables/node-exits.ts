@@ -1,7 +1,9 @@
 /** How each node last failed or left. Late evidence refers to it, and the node is reaped some time after it. */
+
 import { z } from 'zod';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { failureFields } from '../catalog/failure-fields.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
@@ -118,7 +120,7 @@ function applyNodeEvidence(
   change.emit({
     Kind: 'node.evidence',
     Node: body.node,
-    Evidence: body.evidence,
+    ...failureFields(body.evidence),
     Ref: exit.offset,
     Life: body.life,
   });

@@ -1,11 +1,12 @@
 /** The lines of `${context}`: the cause of the problems in a notification, or what still fails. */
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { State } from '../../fsm/state.ts';
 import type { Alert } from '../notification.ts';
 import { nodeDependenciesKey, stoppedParents } from '../suppression/dependencies.ts';
-import { durationText, subjectOf } from './message-text.ts';
+import { subjectOf } from './message-text.ts';
 
 interface Causes {
   /** For each problem its failed parent, or ''. */

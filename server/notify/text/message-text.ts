@@ -1,4 +1,5 @@
 /** What notifications say about their alerts. */
+import { durationText } from '../../../proto/text/duration.ts';
 import type { Alert, Notification } from '../notification.ts';
 
 /** What is known before title and text are made. */
@@ -134,17 +135,6 @@ function clockTime(ms: number, atMs: number): string {
   const [date, time = ''] = new Date(ms).toISOString().split('T');
   const isToday = new Date(atMs).toISOString().startsWith(`${date}`);
   return `${isToday ? '' : `${date} `}${time.slice(0, 5)}`;
-}
-
-/** `45 s`, `12 min`, `3 h 20 min`, `2 d 4 h` */
-export function durationText(ms: number): string {
-  const seconds = Math.round(ms / 1_000);
-  if (seconds < 60) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 60) return `${minutes} min`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 24) return minutes % 60 === 0 ? `${hours} h` : `${hours} h ${minutes % 60} min`;
-  return hours % 24 === 0 ? `${hours / 24} d` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
 
 /** A line for each of the first alerts of a group, and the number of the others. */

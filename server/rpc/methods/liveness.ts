@@ -77,7 +77,9 @@ function requireOwnObservations(caller: Caller, observations: readonly Observati
   for (const { observer, evidence } of observations) {
     caller.access().require('node:write', observer);
     if (evidence === null) continue;
-    const { declaredBy } = evidence as { declaredBy?: unknown };
-    caller.access().require('node:write', typeof declaredBy === 'string' ? declaredBy : '');
+    const { DeclaredBy, Reason } = evidence as { DeclaredBy?: unknown; Reason?: unknown };
+    // An agent knows only the results of its probes. Any other reason needs the right to write all nodes.
+    const isOfProbe = typeof DeclaredBy === 'string' && (Reason === 'timeout' || Reason === 'refused');
+    caller.access().require('node:write', isOfProbe ? DeclaredBy : '');
   }
 }

@@ -7,6 +7,7 @@ import {
 } from '../../../agent/gossip-events/check-event.ts';
 import { LocalEvents, localEventsKept } from '../../../agent/gossip-events/local-events.ts';
 import { localEvent } from '../../../proto/schema/local-event.ts';
+import { declaredBy } from '../../proto/failures.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { member } from '../http/harness.ts';
 
@@ -61,12 +62,12 @@ test('a check event has the fields of the event log without the offset', () => {
 test('membership changes become events, and a failure has the evidence of this agent', () => {
   const events = new LocalEvents(new VirtualClock());
   for (const kind of ['joined', 'updated', 'failed', 'recovered', 'left', 'reaped'] as const) {
-    events.receiveChange(change(kind, kind === 'failed' ? { judge: 'web-1' } : null));
+    events.receiveChange(change(kind, kind === 'failed' ? declaredBy('web-1') : null));
   }
   const seen = events.list().map(({ Kind, Node, From, To, Evidence }) => [Kind, Node, From, To, Evidence]);
   expect(seen).toEqual([
     ['node.joined', 'web-3', '', 'alive', null],
-    ['node.failed', 'web-3', 'alive', 'failed', { judge: 'web-1' }],
+    ['node.failed', 'web-3', 'alive', 'failed', declaredBy('web-1')],
     ['node.recovered', 'web-3', 'failed', 'alive', null],
     ['node.left', 'web-3', '', 'left', null],
     ['node.reaped', 'web-3', '', '', null],

@@ -1,34 +1,33 @@
 import { expect, test } from 'vitest';
 import { tellFailure } from '../../../agent/ui/text/failure-story.ts';
+import { declaredBy } from '../../proto/failures.ts';
 
 const probe = {
-  at: '2026-12-21T03:12:00.000Z',
-  address: '10.0.0.7:8301',
-  timeoutMs: 500,
-  helpers: [
-    { name: 'web-2', result: 'nack' },
-    { name: 'web-3', result: 'timeout' },
+  At: '2026-12-21T03:12:00.000Z',
+  Address: '10.0.0.7:8301',
+  TimeoutMs: 500,
+  Helpers: [
+    { Name: 'web-2', Result: 'nack' },
+    { Name: 'web-3', Result: 'timeout' },
   ],
-  tcp: 'timeout',
+  Tcp: 'timeout',
 };
-const evidence = {
-  node: 'db-1',
-  declaredBy: 'web-1',
-  suspectedBy: 'web-1',
-  reason: 'timeout',
-  suspectedAt: '2026-12-21T03:12:01.000Z',
-  failedAt: '2026-12-21T03:12:05.000Z',
-  suspicion: { minMs: 4_000, maxMs: 24_000, durationMs: 4_000, confirmationsRequired: 2 },
-  confirmations: [{ from: 'web-2', afterMs: 300 }],
-  firstProbe: probe,
-  lastProbe: { ...probe, at: '2026-12-21T03:12:03.000Z' },
-  healthScore: 0,
-  loopLagMs: 0,
-  members: 9,
+const gossip = {
+  SuspectedBy: 'web-1',
+  SuspectedAt: '2026-12-21T03:12:01.000Z',
+  FailedAt: '2026-12-21T03:12:05.000Z',
+  Suspicion: { MinMs: 4_000, MaxMs: 24_000, DurationMs: 4_000, ConfirmationsRequired: 2 },
+  Confirmations: [{ From: 'web-2', AfterMs: 300 }],
+  FirstProbe: probe,
+  LastProbe: { ...probe, At: '2026-12-21T03:12:03.000Z' },
+  HealthScore: 0,
+  LoopLagMs: 0,
+  Members: 9,
 };
+const evidence = { ...declaredBy('web-1'), Gossip: gossip };
 
 test('the evidence of a failure becomes a story in the order of time', () => {
-  const story = tellFailure(evidence)!;
+  const story = tellFailure('db-1', evidence)!;
   expect(story.summary).toBe(
     'db-1 did not respond to any member: the host is down, or the network to it is.',
   );
@@ -42,19 +41,19 @@ test('the evidence of a failure becomes a story in the order of time', () => {
 });
 
 test('a refused connection means that only the agent is gone', () => {
-  const refused = { ...evidence, reason: 'refused', lastProbe: { ...probe, tcp: 'refused' } };
-  expect(tellFailure(refused)?.summary).toBe(
+  const refused = { ...evidence, Reason: 'refused' };
+  expect(tellFailure('db-1', refused)?.summary).toBe(
     'The host of db-1 responds, but the agent on it is not running.',
   );
 });
 
 test('the story names an overloaded witness', () => {
-  expect(tellFailure({ ...evidence, healthScore: 3, loopLagMs: 2_000 })?.doubt).toContain(
-    'stood still for 2 s',
-  );
+  expect(
+    tellFailure('db-1', { ...evidence, Gossip: { ...gossip, HealthScore: 3, LoopLagMs: 2_000 } })?.doubt,
+  ).toContain('stood still for 2 s');
 });
 
 test('evidence in an unknown form has no story', () => {
-  expect(tellFailure(null)).toBeNull();
-  expect(tellFailure({ probes: [] })).toBeNull();
+  expect(tellFailure('db-1', null)).toBeNull();
+  expect(tellFailure('db-1', { probes: [] })).toBeNull();
 });

@@ -7,9 +7,12 @@ import { keysOf, keyTable, type Schema } from './schema-keys.ts';
 const kinds: Readonly<Record<EventKind, string>> = {
   'node.enrolled':
     'A host has enrolled; its agent may not run yet. `Evidence` has its `Role` and the id of the `JoinToken`.',
-  'node.joined': 'A node has joined the cluster, or was registered through the catalog API.',
-  'node.failed': 'Gossip has declared a node failed. `Evidence` has the probes and suspicions.',
-  'node.recovered': 'A failed node is alive again.',
+  'node.joined':
+    'A node has joined the cluster, or was registered through the catalog API. For a known host, `Output` and `Evidence` may say [why it was gone](#evidence-of-a-return).',
+  'node.failed':
+    'A node was declared failed. `Output` says why in a sentence, and `Evidence` has [the details](#evidence-of-a-failure).',
+  'node.recovered':
+    'A failed node is alive again. `Output` and `Evidence` may say [why it was gone](#evidence-of-a-return).',
   'node.left': 'An agent has left the cluster, or `rollcall force-leave` was used for it.',
   'node.missing':
     'A node was shut down and has not returned within its `missing_after`. Its state stays `left`.',
@@ -70,7 +73,14 @@ const causes: Readonly<Record<EventCause, string>> = {
 };
 
 export function eventsPage(): string {
-  const { event = {}, gap = {}, position = {}, error = {} } = (schemaOf('record') as Schema).$defs ?? {};
+  const {
+    event = {},
+    gap = {},
+    position = {},
+    error = {},
+    FailureEvidence = {},
+    AbsenceEvidence = {},
+  } = (schemaOf('record') as Schema).$defs ?? {};
   return page(
     'Events',
     '[Read events](../events.md) explains streams and cursors. `rollcall schema record` prints the JSON Schema.',
@@ -81,6 +91,12 @@ export function eventsPage(): string {
     ),
     '## Fields',
     keyTable(keysOf(event)),
+    '## Evidence of a failure',
+    'The `Evidence` of `node.failed` and `node.evidence` always has these keys.',
+    keyTable(keysOf(FailureEvidence)),
+    '## Evidence of a return',
+    'The `Evidence` of `node.recovered` and `node.joined` is null, or has some of these keys. [The values of `Absence`](../liveness.md#why-a-host-was-gone) are explained in the guide.',
+    keyTable(keysOf(AbsenceEvidence)),
     '## Causes',
     table(
       ['cause', 'meaning'],

@@ -3,6 +3,7 @@
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { decode } from '../../../proto/codec.ts';
 import type { State } from '../../../server/fsm/state.ts';
+import { declaredBy } from '../../proto/failures.ts';
 import { signerOf } from '../../server/acl/fixtures.ts';
 import { applicant } from '../../server/enrollment/fixtures.ts';
 import type { SeededRandom } from '../../sim/machine/random.ts';
@@ -101,7 +102,6 @@ function journal(w: World): Request {
 /** The leader writes `node.failed`, `node.evidence` and `node.absence` from these reports. */
 function observe(w: World): Request {
   const [node, observer] = w.random.shuffle(agents);
-  const lastProbe = { address: '192.0.2.1:8301', helpers: [{ name: 's1', result: 'nack' }] };
   const observation = {
     ...{
       node,
@@ -111,7 +111,7 @@ function observe(w: World): Request {
       state: w.random.pick(['failed', 'failed', 'left']),
     },
     ...{ fromAgoMs: w.random.pick([0, 30_000]), untilAgoMs: w.random.pick([null, null, 0]) },
-    evidence: { declaredBy: observer, lastProbe, confirmations: [{ from: 's1' }] },
+    evidence: declaredBy(observer!, { Witnesses: ['s1'] }),
   };
   return request('liveness.observe', { observations: [observation] });
 }

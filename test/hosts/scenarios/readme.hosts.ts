@@ -1,6 +1,6 @@
 /**
  * An operator follows the README on five hosts, and does routine work that must page nobody. Then a service fails and a host loses
- * power, and a webhook and a subscriber hear of each exactly once.
+ * power, and a webhook and a subscriber hear of each exactly once. Each host that returns says why it was gone.
  */
 import { expect } from 'vitest';
 import { serveBlog } from '../blog.ts';
@@ -19,6 +19,7 @@ import {
   waitUntilHealthy,
 } from '../cluster.ts';
 import { documentedBlock } from '../documents.ts';
+import type { Host } from '../host.ts';
 import { install } from '../packages.ts';
 import { Subscriber, Webhook } from '../receivers.ts';
 import { Scenario } from '../scenario.ts';
@@ -95,6 +96,10 @@ step('the leader and a client agent come back by themselves after a reboot', asy
     await host.reboot();
     await waitUntilHealthy(servers, clients);
   }
+  await expect
+    .poll(() => lastReturnOf(branch))
+    .toMatchObject({ Kind: 'node.joined', Evidence: { Absence: 'host_rebooted' } });
+  expect(await server1.run(`rollcall why ${branch.name}`)).toContain('the host has rebooted');
 });
 
 step('installing the package again restarts the service, and keeps the event log', async () => {
@@ -116,6 +121,9 @@ step(
     await install(branch);
     await start(branch);
     await waitUntilHealthy(servers, clients);
+    await expect
+      .poll(() => lastReturnOf(branch))
+      .toMatchObject({ Kind: 'node.joined', Evidence: { Absence: 'agent_restarted' } });
   },
 );
 
@@ -171,9 +179,39 @@ step('after both have recovered, each failure was told exactly once, and nothing
   ]);
 });
 
+step(
+  'the host that lost power says so in the event log, in rollcall why and in the notification',
+  async () => {
+    const { Kind, Evidence, Output } = (await lastReturnOf(branch))!;
+    expect([Kind, Evidence]).toEqual([
+      'node.recovered',
+      { Absence: 'host_crashed', AbsentMs: expect.any(Number) },
+    ]);
+    expect(Output).toMatch(/^Gone for .*: the host lost power or crashed/);
+    expect(await server1.run(`rollcall why ${branch.name}`)).toContain(Output);
+    expect(webhook.texts[webhook.heard.indexOf('resolved branch-1')]).toContain(Output);
+  },
+);
+
+step('an agent that was killed learns the signal from systemd', async () => {
+  await web.run('systemctl kill --kill-whom=main --signal=KILL rollcall');
+  await expect
+    .poll(() => lastReturnOf(web))
+    .toMatchObject({
+      Kind: 'node.recovered',
+      Output: expect.stringContaining('killed by the signal SIGKILL'),
+      Evidence: { Absence: 'agent_killed', Signal: 'SIGKILL' },
+    });
+});
+
 step('the tunnel has dropped no packet', async () => {
   expect((await router.tunnelPackets()).dropped).toBe(0);
 });
+
+/** Resolves with the newest event in which the host became alive. */
+async function lastReturnOf({ name }: Host) {
+  return (await eventLog(server1)).findLast(({ Node, To }) => Node === name && To === 'alive');
+}
 
 /** Waits until the subscriber has got the whole log, with each event once and in order. */
 async function eventsOfSubscriber() {

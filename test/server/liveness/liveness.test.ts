@@ -4,6 +4,7 @@ import type { NodeProbe, Observation } from '../../../proto/rpc.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { Liveness } from '../../../server/liveness/liveness.ts';
+import { declaredBy } from '../../proto/failures.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { applicant, joinTokenOf, tokenFields } from '../enrollment/fixtures.ts';
 import { FakeGossip } from '../fakes.ts';
@@ -114,10 +115,10 @@ test('a failure waits a moment for the evidence', async () => {
     node: 'web-1',
     nodeId: 'id-web-1',
     incarnation: 1,
-    evidence: { tcp: 'refused' },
+    evidence: declaredBy('web-2'),
   });
   await clock.settleFor(1);
-  expect(harness.events.at(-1)).toMatchObject({ Kind: 'node.failed', Evidence: { tcp: 'refused' } });
+  expect(harness.events.at(-1)).toMatchObject({ Kind: 'node.failed', Evidence: declaredBy('web-2') });
 });
 
 test('late evidence becomes an event that refers to the failure', async () => {
@@ -127,16 +128,16 @@ test('late evidence becomes an event that refers to the failure', async () => {
   await clock.settleFor(301);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.failed',
-    Evidence: { Reason: 's1, s2, s3 probed 10.0.0.1: connection refused.' },
+    Evidence: { Reason: 'refused', Address: '10.0.0.1', Witnesses: ['s1', 's2', 's3'] },
     Offset: 2,
   });
-  const dossier = { node: 'web-1', nodeId: 'id-web-1', incarnation: 1, evidence: { tcp: 'refused' } };
+  const dossier = { node: 'web-1', nodeId: 'id-web-1', incarnation: 1, evidence: declaredBy('web-2') };
   report(dossier);
   await clock.settleFor(1);
   expect(harness.events.at(-1)).toMatchObject({
     Kind: 'node.evidence',
     Ref: 2,
-    Evidence: { tcp: 'refused' },
+    Evidence: declaredBy('web-2'),
   });
 });
 
@@ -144,14 +145,14 @@ test('evidence of the local agent and early evidence need no waiting', async () 
   harness.alive('web-1');
   harness.alive('web-2');
   lead();
-  report({ node: 'web-2', nodeId: 'id-web-2', incarnation: 1, evidence: 'early' });
-  gossip.setMember('web-1', { state: 'failed' }, 'own');
+  report({ node: 'web-2', nodeId: 'id-web-2', incarnation: 1, evidence: declaredBy('early') });
+  gossip.setMember('web-1', { state: 'failed' }, declaredBy('own'));
   gossip.setMember('web-2', { state: 'failed' });
   await clock.settleFor(0);
   const evidence = harness.events.slice(2).map((event) => [event.Kind, event.Evidence]);
   expect(evidence).toEqual([
-    ['node.failed', 'own'],
-    ['node.failed', 'early'],
+    ['node.failed', declaredBy('own')],
+    ['node.failed', declaredBy('early')],
   ]);
 });
 
@@ -178,13 +179,13 @@ test('evidence alone does not mark a node as failed', async () => {
 test('a second failure during the first proposal is not lost', async () => {
   harness.alive('web-1');
   lead();
-  gossip.setMember('web-1', { state: 'failed' }, 'first');
+  gossip.setMember('web-1', { state: 'failed' }, declaredBy('first'));
   gossip.setMember('web-1', { state: 'alive', incarnation: 2 });
   await clock.settleFor(0);
-  gossip.setMember('web-1', { state: 'failed' }, 'second');
+  gossip.setMember('web-1', { state: 'failed' }, declaredBy('second'));
   await clock.settleFor(1_000);
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('failed');
-  expect(harness.events.at(-1)?.Evidence).toBe('second');
+  expect(harness.events.at(-1)?.Evidence).toEqual(declaredBy('second'));
 });
 
 test('a leave is not a failure, and an operator can remove a failed node', async () => {
@@ -417,7 +418,7 @@ test('a suspect is verified in advance, and fails only and as soon as gossip say
   gossip.setMember('web-1', { state: 'suspect' });
   await clock.settleFor(10_400);
   expect(proposed).toEqual([]);
-  gossip.setMember('web-1', { state: 'failed' }, 'own');
+  gossip.setMember('web-1', { state: 'failed' }, declaredBy('own'));
   expect(proposed).toEqual(['node.failed']);
 });
 
@@ -433,7 +434,7 @@ test('after a wrong failure in gossip, a short silence is ignored, and a real fa
   expect(proposed).toEqual([]);
   results['web-1'] = ['timeout', 'timeout', 'timeout'];
   await clock.settleFor(8_000);
-  expect(harness.events.at(-1)?.Evidence).toEqual({ Reason: 's1, s2, s3 probed 10.0.0.1: no answer.' });
+  expect(harness.events.at(-1)?.Output).toBe('s1, s2, s3 got no answer from 10.0.0.1.');
 });
 
 test('a failure is written, once, although the gossip of the leader has the node as alive', async () => {
@@ -484,7 +485,7 @@ test('an exit by error in gossip is a failure with its reason, but only when the
   results['web-1'] = ['left'];
   await clock.settleFor(1_000);
   expect(harness.events.slice(1)).toMatchObject([
-    { Kind: 'node.failed', Evidence: { Reason: 'The agent has exited with an error: disk full' } },
+    { Kind: 'node.failed', Output: 'The agent has exited with an error: disk full' },
   ]);
 });
 

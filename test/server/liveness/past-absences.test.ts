@@ -3,6 +3,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { Observation } from '../../../proto/rpc.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { PastAbsences } from '../../../server/liveness/past-absences.ts';
+import { declaredBy } from '../../proto/failures.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { checkOf, FsmHarness, put } from '../fsm-harness.ts';
 import { contextOf, observed } from './fixtures.ts';
@@ -24,7 +25,7 @@ beforeEach(async () => {
 });
 
 function absenceOf(fromAgoMs: number, untilAgoMs: number): Observation {
-  return observed('web', { fromAgoMs, untilAgoMs, evidence: { reason: 'silence' } });
+  return observed('web', { fromAgoMs, untilAgoMs, evidence: declaredBy('s2') });
 }
 
 const agoOf = (text: string) => clock.wallMs() - Date.parse(text);
@@ -36,7 +37,7 @@ test('an absence before this server led becomes two events with their own times'
   expect(failed).toMatchObject({
     Kind: 'node.failed',
     Cause: 'late',
-    Evidence: { reason: 'silence' },
+    Evidence: declaredBy('s2'),
     Life: 1,
   });
   expect(recovered).toMatchObject({ Kind: 'node.recovered', Cause: 'late', Life: 2 });

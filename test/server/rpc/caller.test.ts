@@ -135,7 +135,11 @@ test('an agent cannot report a failure in the name of another one', async () => 
   const { agent, wait, pose } = await start();
   const stolen = await pose('stolen', 'id-stolen', 'stolen');
   const report = (declaredBy: string, observer = 'stolen') => {
-    const observation = observed('a1', { nodeId: idOf(agent), observer, evidence: { declaredBy } });
+    const observation = observed('a1', {
+      nodeId: idOf(agent),
+      observer,
+      evidence: { Reason: 'timeout', DeclaredBy: declaredBy },
+    });
     return wait(stolen.call('liveness.observe', { observations: [observation] }));
   };
   await expect(report('stolen', 's1')).rejects.toMatchObject(denied);

@@ -53,7 +53,7 @@ test('a node that left takes its checks with it', () => {
 });
 
 test('a host with another node id that takes the name over replaces the checks', () => {
-  const Evidence = { Reason: 'node id 1 took the name over' };
+  const Evidence = { Reason: 'replaced' };
   const failed = event(2, 'alive', 'failed', { Kind: 'node.failed', Check: '', Evidence });
   referenceLog.applied('a', [event(1, '', 'passing'), failed, event(3, '', 'critical')]);
   expect(rules()).toEqual([]);

@@ -66,7 +66,8 @@ export class CheckStatusChains {
     if (Kind === 'node.joined') this.#left.delete(Node);
     if (Kind === 'node.left') this.#left.add(Node);
     // A host with another node id that takes the name over replaces the checks without events.
-    const isReplaced = Kind === 'node.failed' && JSON.stringify(Evidence)?.includes('node id');
+    const isReplaced =
+      Kind === 'node.failed' && (Evidence as { Reason?: string } | null)?.Reason === 'replaced';
     if (Kind === 'node.left' || isReplaced) {
       for (const known of this.#statuses.get(Node)?.values() ?? []) known.mayBeGone = true;
     }

@@ -68,7 +68,7 @@ test('a killed agent is logged as soon as the second for a restart has passed', 
   a1.end('kill');
   expect(await eventsAfter(1_000)).toEqual([]);
   expect(await eventsAfter(100)).toEqual(['node.failed a1']);
-  expect(system.referenceLog.events.at(-1)?.Evidence).toMatchObject({ reason: 'refused' });
+  expect(system.referenceLog.events.at(-1)?.Evidence).toMatchObject({ Reason: 'refused' });
 });
 
 test('with UDP blocked everywhere, only a dead host fails, and before the longest suspicion timeout', async () => {

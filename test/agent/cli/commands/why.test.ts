@@ -1,40 +1,40 @@
 import { expect, test } from 'vitest';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { draftEvent } from '../../../../proto/schema/event-draft.ts';
+import { noEvidence } from '../../../../proto/text/failure-sentence.ts';
+import { declaredBy } from '../../../proto/failures.ts';
 import { ask, fakeAgent, rollcall } from '../harness.ts';
 
-const evidence = {
-  node: 'web-2',
-  declaredBy: 'server-1',
-  suspectedBy: 'web-1',
-  reason: 'timeout',
-  suspectedAt: '2026-11-22T03:11:57.000Z',
-  failedAt: '2026-11-22T03:12:01.000Z',
-  suspicion: { minMs: 4000, maxMs: 24_000, durationMs: 4100, confirmationsRequired: 3 },
-  confirmations: [{ from: 'web-1', afterMs: 150 }],
-  firstProbe: {
-    at: '2026-11-22T03:11:56.000Z',
-    address: '10.0.0.2:8301',
-    timeoutMs: 500,
-    intervalMs: 1000,
-    helpers: [
-      { name: 'a', result: 'nack' },
-      { name: 'b', result: 'timeout' },
+const gossip = {
+  SuspectedBy: 'web-1',
+  SuspectedAt: '2026-11-22T03:11:57.000Z',
+  FailedAt: '2026-11-22T03:12:01.000Z',
+  Suspicion: { MinMs: 4000, MaxMs: 24_000, DurationMs: 4100, ConfirmationsRequired: 3 },
+  Confirmations: [{ From: 'web-1', AfterMs: 150 }],
+  FirstProbe: {
+    At: '2026-11-22T03:11:56.000Z',
+    Address: '10.0.0.2:8301',
+    TimeoutMs: 500,
+    IntervalMs: 1000,
+    Helpers: [
+      { Name: 'a', Result: 'nack' },
+      { Name: 'b', Result: 'timeout' },
     ],
-    tcp: 'timeout',
+    Tcp: 'timeout',
   },
-  lastProbe: {
-    at: '2026-11-22T03:12:00.000Z',
-    address: '10.0.0.2:8301',
-    timeoutMs: 500,
-    intervalMs: 1000,
-    helpers: [],
-    tcp: 'not tried',
+  LastProbe: {
+    At: '2026-11-22T03:12:00.000Z',
+    Address: '10.0.0.2:8301',
+    TimeoutMs: 500,
+    IntervalMs: 1000,
+    Helpers: [],
+    Tcp: 'not tried',
   },
-  healthScore: 0,
-  loopLagMs: 12,
-  members: 5,
+  HealthScore: 0,
+  LoopLagMs: 12,
+  Members: 5,
 };
+const evidence = { ...declaredBy('server-1'), Gossip: gossip };
 
 function event(Offset: number, fields: Partial<HealthEvent> & Pick<HealthEvent, 'Kind'>): HealthEvent {
   return { ...draftEvent(fields), Schema: 1, Offset, Time: '2026-11-22T03:12:01.200Z', Node: 'web-2' };
@@ -82,9 +82,9 @@ test('why finds evidence that was added to the failure later, and prints unknown
 });
 
 test('why reports a failure without evidence, and a node without a failure', async () => {
-  expect((await ask(log(event(40, { Kind: 'node.failed' })), ['why', 'web-2'])).out).toContain(
-    'The event log has no evidence for it.',
-  );
+  expect(
+    (await ask(log(event(40, { Kind: 'node.failed', Evidence: noEvidence })), ['why', 'web-2'])).out,
+  ).toContain('The event log has no evidence for it.');
   expect(await ask(log(), ['why', 'web-2'])).toMatchObject({
     code: 1,
     error: 'rollcall: no failure of web-2 in the event log, which begins at 2026-11-01T00:00:00.000Z\n',
@@ -107,7 +107,7 @@ test('why uses the gossip events of the agent if no server responds', async () =
     '  2026-11-22T03:11:56.000Z  server-1 probed 10.0.0.2:8301: no answer within 500 ms.',
   ]);
   expect(out).toMatch(/Since then:\n local .* node\.recovered/);
-  const fromOthers = await ask(answers([{ ...local, Evidence: null }]), ['why', 'web-2']);
+  const fromOthers = await ask(answers([{ ...local, Evidence: noEvidence }]), ['why', 'web-2']);
   expect(fromOthers.out).toContain('Another agent declared the failure and has the evidence.');
   expect(await ask(answers([]), ['why', 'web-2'])).toMatchObject({
     code: 1,
@@ -140,8 +140,10 @@ test('why says who cannot reach a node that has not failed', async () => {
 });
 
 test('why prints the evidence of the servers as a sentence', async () => {
-  const failed = event(40, { Kind: 'node.failed', Evidence: { Reason: 's1 probed 10.0.0.2: no answer.' } });
-  expect((await ask(log(failed), ['why', 'web-2'])).out).toContain('\n  s1 probed 10.0.0.2: no answer.\n');
+  const failed = event(40, { Kind: 'node.failed', Evidence: declaredBy('', { Witnesses: ['s1'] }) });
+  expect((await ask(log(failed), ['why', 'web-2'])).out).toContain(
+    '\n  s1 got no answer from 10.0.0.1:8301.\n',
+  );
 });
 
 test('why reads older events until it finds the failure, and no further', async () => {
@@ -164,4 +166,14 @@ test('why lists the sessions that the failure has ended, and no others', async (
   const { out, requests } = await ask(answers, ['why', 'web-2']);
   expect(requests.at(-1)!.query.getAll('kind')).toContain('session.ended');
   expect(out).toMatch(/Since then:\n +41 .*It held db\.\n$/);
+});
+
+test('why says why a host was gone, also if it has only rebooted', async () => {
+  const Output = 'Gone for 40 s: the agent was stopped in order, and the host has rebooted.';
+  const returned = event(44, { Kind: 'node.joined', From: 'left', To: 'alive', Output });
+  for (const before of [event(40, { Kind: 'node.failed' }), event(40, { Kind: 'node.left' })]) {
+    const { code, out, requests } = await ask(log(before, returned), ['why', 'web-2']);
+    expect(requests.at(-1)!.query.getAll('kind')).toContain('node.joined');
+    expect([code, out]).toEqual([0, expect.stringContaining(Output)]);
+  }
 });

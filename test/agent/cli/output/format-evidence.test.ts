@@ -1,32 +1,31 @@
 import { expect, test } from 'vitest';
 import { formatEvidence } from '../../../../agent/cli/output/format-evidence.ts';
+import { declaredBy } from '../../../proto/failures.ts';
 
 const probe = {
-  at: '2026-11-22T03:12:00.000Z',
-  address: '10.0.0.2:8301',
-  timeoutMs: 100,
-  intervalMs: 1_000,
-  helpers: [{ name: 'web-3', result: 'refused' }],
-  tcp: 'refused',
+  At: '2026-11-22T03:12:00.000Z',
+  Address: '10.0.0.2:8301',
+  TimeoutMs: 100,
+  IntervalMs: 1_000,
+  Helpers: [{ Name: 'web-3', Result: 'refused' }],
+  Tcp: 'refused',
 };
 
-const evidence = {
-  node: 'web-2',
-  nodeId: 'id',
-  incarnation: 3,
-  declaredBy: 'web-1',
-  suspectedBy: 'web-1',
-  reason: 'refused',
-  suspectedAt: '2026-11-22T03:12:01.000Z',
-  failedAt: '2026-11-22T03:12:01.200Z',
-  suspicion: { minMs: 4_000, maxMs: 4_000, durationMs: 200, confirmationsRequired: 2 },
-  confirmations: [],
-  firstProbe: probe,
-  lastProbe: probe,
-  healthScore: 2,
-  loopLagMs: 0.4,
-  members: 3,
+const gossip = {
+  NodeId: 'id',
+  Incarnation: 3,
+  SuspectedBy: 'web-1',
+  SuspectedAt: '2026-11-22T03:12:01.000Z',
+  FailedAt: '2026-11-22T03:12:01.200Z',
+  Suspicion: { MinMs: 4_000, MaxMs: 4_000, DurationMs: 200, ConfirmationsRequired: 2 },
+  Confirmations: [],
+  FirstProbe: probe,
+  LastProbe: probe,
+  HealthScore: 2,
+  LoopLagMs: 0.4,
+  Members: 3,
 };
+const evidence = { ...declaredBy('web-1', { Reason: 'refused' }), Gossip: gossip };
 
 test('evidence of a refused connection is one probe, the suspicion and the health of the member that declared the failure', () => {
   expect(formatEvidence(evidence).split('\n')).toEqual([
@@ -42,20 +41,26 @@ test('evidence of a refused connection is one probe, the suspicion and the healt
 
 test.each([
   [{}, ['no answer over UDP, connection refused over TCP.']],
-  [{ tcp: 'timeout' }, ['no answer within 100 ms.', 'TCP ping: timeout.']],
-  [{ tcp: 'no reply' }, ['no answer within 100 ms.', 'TCP ping: connected, but no reply.']],
+  [{ Tcp: 'timeout' }, ['no answer within 100 ms.', 'TCP ping: timeout.']],
+  [{ Tcp: 'no reply' }, ['no answer within 100 ms.', 'TCP ping: connected, but no reply.']],
 ])('the result of the TCP ping is explained: %j', (result, expected) => {
-  const lastProbe = { ...probe, helpers: [], ...result };
-  const [first, ...more] = formatEvidence({ ...evidence, firstProbe: null, lastProbe }).split('\n');
+  const lastProbe = { ...probe, Helpers: [], ...result };
+  const [first, ...more] = formatEvidence({
+    ...evidence,
+    Gossip: { ...gossip, FirstProbe: null, LastProbe: lastProbe },
+  }).split('\n');
   expect(
     [first, ...more.slice(0, expected.length - 1)].map((line) => line!.replace(/^.*:8301:? /, '').trim()),
   ).toEqual(expected);
 });
 
 test('entries are in order of time when another member suspected the node first', () => {
-  const late = { ...probe, at: '2026-11-22T03:12:01.100Z', helpers: [], tcp: 'not tried' };
+  const late = { ...probe, At: '2026-11-22T03:12:01.100Z', Helpers: [], Tcp: 'not tried' };
   const times = (firstProbe: object | null) =>
-    formatEvidence({ ...evidence, suspectedBy: 'web-4', firstProbe, lastProbe: late })
+    formatEvidence({
+      ...evidence,
+      Gossip: { ...gossip, SuspectedBy: 'web-4', FirstProbe: firstProbe, LastProbe: late },
+    })
       .split('\n')
       .filter((line) => /^ {2}2026/.test(line))
       .map((line) => line.slice(18).split(/ +/).slice(0, 3).join(' '));
@@ -64,7 +69,7 @@ test('entries are in order of time when another member suspected the node first'
     ':01.100Z web-1 probed',
     ':01.200Z web-1 declared',
   ]);
-  const own = { ...probe, at: '2026-11-22T03:12:01.050Z' };
+  const own = { ...probe, At: '2026-11-22T03:12:01.050Z' };
   expect(times(own)).toEqual([
     ':01.000Z web-4 suspected',
     ':01.050Z web-1 probed',

@@ -32,7 +32,7 @@ test('a killed process is declared failed about a second after its first probe',
   expect(failureConfirmation.length).toBe(7);
   expect(failureConfirmation[0]!.atMs - suspected!.atMs).toBeLessThan(1_300);
   const [evidence] = evidenceFor(sim, victim.name);
-  expect(evidence).toMatchObject({ node: victim.name, reason: 'refused', lastProbe: { tcp: 'refused' } });
+  expect(evidence).toMatchObject({ Reason: 'refused', Gossip: { LastProbe: { Tcp: 'refused' } } });
 });
 
 test('a restart within a second does not fail the node', () => {
@@ -58,7 +58,7 @@ test('a host that is down is declared failed only after the suspicion timeout', 
     ({ event, node }) => event.kind === 'change' && event.change.kind === 'failed' && node !== victim.name,
   );
   expect(failure!.atMs - disconnectedMs).toBeGreaterThan(4_000);
-  expect(evidenceFor(sim, victim.name)[0]).toMatchObject({ reason: 'timeout' });
+  expect(evidenceFor(sim, victim.name)[0]).toMatchObject({ Reason: 'timeout' });
 });
 
 test('a suspect that answers the last probe is not declared failed', () => {
@@ -87,7 +87,7 @@ test('without failure confirmation a suspect fails at its timeout', () => {
   sim.network.power(victim.endpoint.host, false);
   sim.runFor(30_000);
   const [evidence] = evidenceFor(sim, victim.name);
-  expect(evidence).toMatchObject({ reason: 'timeout', lastProbe: null });
+  expect(evidence).toMatchObject({ Reason: 'timeout', Gossip: { LastProbe: null } });
 });
 
 test('a node that receives no packets postpones failures, but not forever', () => {

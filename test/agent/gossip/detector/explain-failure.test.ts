@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { explainFailure } from '../../../../agent/gossip/detector/explain-failure.ts';
 import { Suspicion } from '../../../../agent/gossip/detector/suspicion.ts';
+import { failureEvidence } from '../../../../proto/schema/failure.ts';
 import { wallStartMs } from '../../../sim/machine/clock.ts';
 import { setup } from '../harness.ts';
 
@@ -12,7 +13,10 @@ test('the evidence names the suspecting member, the probes, the confirmations an
     address: '10.0.0.2:8301',
     timeoutMs: 500,
     intervalMs: 1_000,
-    helpers: [{ name: 'db', result: 'nack' as const }],
+    helpers: [
+      { name: 'db', result: 'nack' as const },
+      { name: 'silent', result: 'timeout' as const },
+    ],
     tcp: 'timeout' as const,
   };
   clock.runFor(1_000);
@@ -35,30 +39,37 @@ test('the evidence names the suspecting member, the probes, the confirmations an
   core.awareness.onStall(80, 500, core.timers.nowMs());
   const evidence = explainFailure(core, { suspicion, reason: 'timeout', evidence: probe });
   const harness = {
-    at: '2026-01-01T00:00:00.500Z',
-    address: '10.0.0.2:8301',
-    timeoutMs: 500,
-    intervalMs: 1_000,
-    helpers: [{ name: 'db', result: 'nack' }],
-    tcp: 'timeout',
+    At: '2026-01-01T00:00:00.500Z',
+    Address: '10.0.0.2:8301',
+    TimeoutMs: 500,
+    IntervalMs: 1_000,
+    Helpers: [
+      { Name: 'db', Result: 'nack' },
+      { Name: 'silent', Result: 'timeout' },
+    ],
+    Tcp: 'timeout',
   };
   expect(evidence).toEqual({
-    node: 'web',
-    nodeId: 'id-of-web',
-    incarnation: 3,
-    declaredBy: 'me',
-    suspectedBy: 'db',
-    reason: 'timeout',
-    suspectedAt: '2026-01-01T00:00:01.000Z',
-    failedAt: '2026-01-01T00:00:05.000Z',
-    suspicion: { minMs: 4_000, maxMs: 24_000, durationMs: 4_000, confirmationsRequired: 2 },
-    confirmations: [{ from: 'me', afterMs: 1_500 }],
-    firstProbe: harness,
-    lastProbe: harness,
-    healthScore: 1,
-    loopLagMs: 80,
-    members: 2,
+    Reason: 'timeout',
+    Detail: '',
+    Address: '10.0.0.2:8301',
+    DeclaredBy: 'me',
+    Witnesses: ['db'],
+    Gossip: {
+      NodeId: 'id-of-web',
+      Incarnation: 3,
+      SuspectedBy: 'db',
+      SuspectedAt: '2026-01-01T00:00:01.000Z',
+      FailedAt: '2026-01-01T00:00:05.000Z',
+      Suspicion: { MinMs: 4_000, MaxMs: 24_000, DurationMs: 4_000, ConfirmationsRequired: 2 },
+      Confirmations: [{ From: 'me', AfterMs: 1_500 }],
+      FirstProbe: harness,
+      LastProbe: harness,
+      HealthScore: 1,
+      LoopLagMs: 80,
+      Members: 2,
+    },
   });
-  // It is sent as JSON.
-  expect(JSON.parse(JSON.stringify(evidence))).toEqual(evidence);
+  // The evidence is sent as JSON, and the servers drop it if it does not match the schema.
+  expect(failureEvidence.parse(JSON.parse(JSON.stringify(evidence)))).toEqual(evidence);
 });

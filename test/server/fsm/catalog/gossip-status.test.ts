@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { noEvidence } from '../../../../proto/text/failure-sentence.ts';
+import { declaredBy } from '../../../proto/failures.ts';
 import { checkOf, FsmHarness, identityOf, membershipOf, put } from '../../fsm-harness.ts';
 
 test('a failure of an earlier life does not affect a node that rejoined', () => {
@@ -49,11 +51,11 @@ test('late evidence refers to the failure', () => {
   const harness = new FsmHarness();
   harness.alive('web-1');
   harness.failed('web-1');
-  harness.commit({ kind: 'node.evidence', v: 1, node: 'web-1', life: 1, evidence: { tcp: 'refused' } });
-  harness.commit({ kind: 'node.evidence', v: 1, node: 'web-1', life: 9, evidence: { tcp: 'refused' } });
+  harness.commit({ kind: 'node.evidence', v: 1, node: 'web-1', life: 1, evidence: declaredBy('web-3') });
+  harness.commit({ kind: 'node.evidence', v: 1, node: 'web-1', life: 9, evidence: declaredBy('web-3') });
   expect(harness.events.slice(1)).toMatchObject([
-    { Kind: 'node.failed', Offset: 2, Evidence: { accuser: 'web-2' }, Cause: 'probe' },
-    { Kind: 'node.evidence', Ref: 2, Evidence: { tcp: 'refused' } },
+    { Kind: 'node.failed', Offset: 2, Evidence: declaredBy('web-2'), Cause: 'probe' },
+    { Kind: 'node.evidence', Ref: 2, Evidence: declaredBy('web-3') },
   ]);
   expect(harness.events).toHaveLength(3);
 });
@@ -152,4 +154,22 @@ test('node.alive after the first journal of an agent keeps its node metadata', (
   harness.commit({ kind: 'journal', v: 1, identity, journalId: 'j', records: [] });
   harness.alive('web-1');
   expect(harness.fsm.state.catalog.node('web-1')?.meta).toEqual({ rack: '4' });
+});
+
+test('a failure has its sentence and one shape of evidence, whatever an agent has sent, and serfHealth keeps the output of Consul', () => {
+  const harness = new FsmHarness();
+  const sent = { a: declaredBy('web-2'), b: null, c: { Reason: 'refused', Gossip: 7 } };
+  for (const [node, evidence] of Object.entries(sent)) {
+    harness.alive(node);
+    harness.commit({ kind: 'node.failed', v: 1, node, life: 1, evidence });
+  }
+  const unknown = { Output: 'The agent did not run, or could not be reached.', Evidence: noEvidence };
+  expect(harness.events.filter(({ Kind }) => Kind === 'node.failed')).toMatchObject([
+    { Output: 'web-2 got no answer from 10.0.0.1:8301; no other agent confirmed it.', Evidence: sent.a },
+    unknown,
+    unknown,
+  ]);
+  expect(harness.fsm.state.catalog.checksOf('a')).toMatchObject([
+    { output: 'Agent not live or unreachable' },
+  ]);
 });

@@ -1,0 +1,72 @@
+/**
+ * The `Evidence` of `node.failed` and `node.evidence`. It has this one shape, with all keys, whoever noticed the failure: an agent,
+ * the servers, or the failed agent itself. Client agents import only the types of this file, because they must not load zod.
+ */
+import { z } from 'zod';
+
+const probe = z.object({
+  At: z.string().describe('Time of the direct ping.'),
+  Address: z.string().describe('Host and port that were pinged.'),
+  TimeoutMs: z.number().describe('How long the agent waited for an answer to the direct ping.'),
+  IntervalMs: z.number().describe('Duration of the whole probe.'),
+  Helpers: z
+    .array(
+      z.object({
+        Name: z.string().describe('Name of the member.'),
+        Result: z
+          .string()
+          .describe('`nack` (it got no answer either), `refused`, or `timeout` (the member did not reply).'),
+      }),
+    )
+    .describe('Members that were asked to ping the node.'),
+  Tcp: z.string().describe('Result of the ping over TCP.'),
+});
+export type FailedProbe = z.infer<typeof probe>;
+
+const gossipDetails = z.object({
+  NodeId: z.string().describe('Id of the failed node.'),
+  Incarnation: z.number().describe('Incarnation of the failed node in gossip.'),
+  SuspectedBy: z.string().describe('The member that suspected the node first.'),
+  SuspectedAt: z.string().describe('When the suspicion began.'),
+  FailedAt: z.string().describe('When the agent declared the failure.'),
+  Suspicion: z
+    .object({
+      MinMs: z.number().describe('The suspicion timeout with all required confirmations.'),
+      MaxMs: z.number().describe('The suspicion timeout without any confirmation.'),
+      DurationMs: z.number().describe('How long the suspicion lasted.'),
+      ConfirmationsRequired: z
+        .number()
+        .describe('Number of confirmations that reduce the timeout to `MinMs`.'),
+    })
+    .describe('Limits of the suspicion timeout, and how long the suspicion lasted.'),
+  Confirmations: z
+    .array(
+      z.object({
+        From: z.string().describe('Name of the member.'),
+        AfterMs: z.number().describe('Time from the start of the suspicion to the confirmation.'),
+      }),
+    )
+    .describe('Members that confirmed the suspicion.'),
+  FirstProbe: probe.nullable().describe('The first unanswered probe of the declaring agent, or null.'),
+  LastProbe: probe.nullable().describe('The probe that confirmed the failure, or null.'),
+  HealthScore: z.number().describe('Health of the declaring agent: 0 is healthy.'),
+  LoopLagMs: z.number().describe('Longest stall of the declaring agent within the last minute.'),
+  Members: z.number().describe('Number of members that the declaring agent knew.'),
+});
+export type GossipDetails = z.infer<typeof gossipDetails>;
+
+export const failureEvidence = z.object({
+  Reason: z
+    .enum(['timeout', 'refused', 'error', 'replaced', 'unknown'])
+    .describe(
+      '`timeout`: the host did not answer. `refused`: the host answered, but the port of the agent was closed. `error`: the agent announced that it exits with an error. `replaced`: another agent took the node name. `unknown`: no details were recorded.',
+    ),
+  Detail: z
+    .string()
+    .describe("The message of the `error`, or the node id that has `replaced` the node; '' otherwise."),
+  Address: z.string().describe("The address that was probed, or ''."),
+  DeclaredBy: z.string().describe("The agent that declared the failure in gossip, or ''."),
+  Witnesses: z.array(z.string()).describe('Other agents or servers that could not reach the node.'),
+  Gossip: gossipDetails.nullable().describe('The probes and the suspicion of `DeclaredBy`, or null.'),
+});
+export type FailureEvidence = z.infer<typeof failureEvidence>;

@@ -1,0 +1,40 @@
+/** Says in one sentence why a node was declared failed. The sentence is the `Output` of the event and the text of the notification. */
+import type { FailureEvidence } from '../schema/failure.ts';
+import { isRecord } from '../type-guards.ts';
+import { joinNames } from './join-names.ts';
+
+/** The evidence of a failure about which nothing is known. Sources that know only a little add their keys to a copy. */
+export const noEvidence: FailureEvidence = {
+  Reason: 'unknown',
+  Detail: '',
+  Address: '',
+  DeclaredBy: '',
+  Witnesses: [],
+  Gossip: null,
+};
+
+/** Tells the evidence of a failure from the `Evidence` of other events. It does not validate: the servers have done that. */
+export function isFailureEvidence(evidence: unknown): evidence is FailureEvidence {
+  return isRecord(evidence) && Object.keys(noEvidence).every((key) => key in evidence);
+}
+
+/** For example: `web-3 got no answer from 10.0.0.5:8301, and neither did web-2.` */
+export function failureSentence({ Reason, Detail, Address, DeclaredBy, Witnesses }: FailureEvidence): string {
+  const witnesses = joinNames(Witnesses);
+  switch (Reason) {
+    case 'refused':
+      return `The agent has stopped: ${Address} refuses connections (seen by ${DeclaredBy || witnesses}).`;
+    case 'timeout': {
+      if (DeclaredBy === '') return `${witnesses} got no answer from ${Address}.`;
+      if (Address === '') return `The agent did not refute a suspicion in time (seen by ${DeclaredBy}).`;
+      const others = witnesses === '' ? '; no other agent confirmed it' : `, and neither did ${witnesses}`;
+      return `${DeclaredBy} got no answer from ${Address}${others}.`;
+    }
+    case 'error':
+      return `The agent has exited with an error: ${Detail}`;
+    case 'replaced':
+      return `Another agent, with the node id ${Detail}, has taken the name of this node.`;
+    case 'unknown':
+      return 'The agent did not run, or could not be reached.';
+  }
+}
