@@ -27,6 +27,7 @@ const longRounds = [
   'raft/kill-loop',
   'notifications',
   'packages/clean-builds',
+  'paused-agent',
   'problems',
   'raft/operator',
   'raft/raft-cases',

@@ -1,8 +1,8 @@
 /**
  * Finds out from systemd which signal ended the previous process of the agent, and whether memory had run out.
  *
- * The systemd unit and the agent share the folder /run/rollcall. systemd keeps the folder while it restarts the service, and deletes
- * it at a stop. The folder is in memory, so nothing in it survives a boot.
+ * The systemd unit and the agent share the folder /run/rollcall. systemd keeps the folder while it restarts the service, and also
+ * if the service is stopped during such a restart. The folder is in memory, so nothing in it survives a boot.
  *
  *   last-exit       written by `ExecStopPost=`: a line such as `signal killed KILL`, followed by a copy of `memory.events`
  *   memory.events   a link to the counters of the service's control group, made by the agent

@@ -295,6 +295,17 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await agent.process.kill();
   });
 
+  test('says why a host was gone, above its last failure and in its events', async () => {
+    await web.process.kill();
+    await page.goto(`${server.url}/ui/nodes/web`);
+    await page.getByText('The agent has stopped: ').first().waitFor();
+    web.restart();
+    const sentence = /Gone for .*: the agent crashed or was killed/;
+    await page.locator('.story').getByText(sentence).waitFor();
+    await page.locator('.changes').getByText(sentence).first().waitFor();
+    await photograph('returned');
+  });
+
   test('keeps the problems and instances of a host that was shut down', async () => {
     web.process.signal('SIGTERM');
     await fleet.until('the agent has stopped', async () => !web.process.running);

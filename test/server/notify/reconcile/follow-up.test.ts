@@ -1,3 +1,6 @@
+import { identityOf } from '../../fsm-harness.ts';
+import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
+import { declaredBy } from '../../../proto/failures.ts';
 import { expect, test } from 'vitest';
 import { acknowledge } from '../commands.ts';
 import { Scenario, settingsOf } from '../scenario.ts';
@@ -177,4 +180,23 @@ test('the notification of a check of a node names the services that fail because
   run.instance('a', 'passing');
   run.disk('critical', 10);
   expect(run.sent.map(({ context }) => context)).toEqual(['Services that fail because of it: shop']);
+});
+
+test('the recovery of a host says why it was gone, alone and in a group, and claims nothing without a reason', () => {
+  const recoveryText = (reasons: Record<string, AbsenceEvidence>) => {
+    const run = new Scenario();
+    const nodes = Object.keys(reasons);
+    for (const node of nodes) run.check('up', {}, node);
+    for (const node of nodes) run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: declaredBy('s1') });
+    run.seconds(120);
+    for (const node of nodes)
+      run.write({ kind: 'node.alive', v: 1, identity: identityOf(node), incarnation: 2, evidence: { ...reasons[node] } });
+    run.seconds(120);
+    return run.render(run.sent.findLast(({ kind }) => kind === 'resolved')!).text;
+  };
+  const crashed = { Absence: 'host_crashed', AbsentMs: 185_000 } as const;
+  const sentence = 'Gone for 3 min: the host lost power or crashed, and has booted again.';
+  expect(recoveryText({ a: crashed })).toContain(`\n${sentence}`);
+  expect(recoveryText({ a: { AbsentMs: 185_000 } })).toMatch(/UTC[^\n]*\nBefore: s1 got no answer[^\n]*$/);
+  expect(recoveryText({ a: crashed, b: crashed, c: crashed })).toContain(`- node b: ${sentence}`);
 });
