@@ -10,7 +10,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { expectBack } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
-import { failureFields } from './failure-fields.ts';
+import { failureFields } from './node-event-fields.ts';
 import {
   deleteNode,
   failedOutput,
@@ -20,23 +20,27 @@ import {
   upsertAgentNode,
 } from './nodes.ts';
 
-/** Gossip has an alive member that the catalog does not contain, or contains as failed or left. */
+/** Adds a new member to the catalog, or marks a failed or left node as alive. `evidence` says why a returning node was gone. */
 export function applyNodeAlive(
   change: Change<EnrollmentState>,
-  body: { identity: AgentIdentity; incarnation: number },
+  body: { identity: AgentIdentity; incarnation: number; evidence?: HealthEvent['Evidence'] },
 ): ApplyResult {
   const { identity } = body;
   const known = change.catalog.node(identity.node);
   // Gossip does not have these fields, and the agent may have written them since this command was proposed.
   const ofAgent = known?.id === identity.nodeId && !known.external ? known : identity;
-  const admitted = upsertAgentNode(change, {
-    ...identity,
-    taggedAddresses: ofAgent.taggedAddresses ?? {},
-    meta: ofAgent.meta ?? {},
-    settings: ofAgent.settings,
-  });
+  const admitted = upsertAgentNode(
+    change,
+    {
+      ...identity,
+      taggedAddresses: ofAgent.taggedAddresses ?? {},
+      meta: ofAgent.meta ?? {},
+      settings: ofAgent.settings,
+    },
+    body.evidence,
+  );
   if ('error' in admitted) return admitted;
-  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted);
+  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted, body.evidence);
   if (row.incarnation !== body.incarnation) change.catalog.noteIncarnation(row.name, body.incarnation);
   return {};
 }
@@ -65,7 +69,7 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
     ...failureFields(body.evidence),
     Life: row.life,
   });
-  recordExit(change, row, offset, observedMs ?? change.timeMs);
+  recordExit(change, row, offset, { state: 'failed', goneWallMs: observedMs ?? change.timeMs });
   return {};
 }
 
@@ -90,7 +94,7 @@ export function applyNodeLeft(
     Cause: observedMs === undefined ? body.cause : 'late',
     Life: row.life,
   });
-  recordExit(change, row, offset, observedMs ?? change.timeMs);
+  recordExit(change, row, offset, { state: 'left', goneWallMs: observedMs ?? change.timeMs });
   return {};
 }
 

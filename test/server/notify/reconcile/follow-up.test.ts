@@ -1,7 +1,7 @@
-import { identityOf } from '../../fsm-harness.ts';
+import { expect, test } from 'vitest';
 import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
 import { declaredBy } from '../../../proto/failures.ts';
-import { expect, test } from 'vitest';
+import { identityOf } from '../../fsm-harness.ts';
 import { acknowledge } from '../commands.ts';
 import { Scenario, settingsOf } from '../scenario.ts';
 
@@ -187,10 +187,17 @@ test('the recovery of a host says why it was gone, alone and in a group, and cla
     const run = new Scenario();
     const nodes = Object.keys(reasons);
     for (const node of nodes) run.check('up', {}, node);
-    for (const node of nodes) run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: declaredBy('s1') });
+    for (const node of nodes)
+      run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: declaredBy('s1') });
     run.seconds(120);
     for (const node of nodes)
-      run.write({ kind: 'node.alive', v: 1, identity: identityOf(node), incarnation: 2, evidence: { ...reasons[node] } });
+      run.write({
+        kind: 'node.alive',
+        v: 1,
+        identity: identityOf(node),
+        incarnation: 2,
+        evidence: { ...reasons[node] },
+      });
     run.seconds(120);
     return run.render(run.sent.findLast(({ kind }) => kind === 'resolved')!).text;
   };
