@@ -1,5 +1,6 @@
 /** Helpers for observations. An observation is what one member says about the state of a node, such as "web-1 failed 3 s ago". */
 import type { Observation } from '../../proto/rpc.ts';
+import { noEvidence } from '../../proto/text/failure-sentence.ts';
 import type { GossipMember } from '../gossip-view.ts';
 
 /** Converts an entry in the member list of `observer` into an observation. */
@@ -9,7 +10,7 @@ export function observationOf(member: GossipMember, observer: string, wallMs: nu
   const source =
     exitReason === undefined
       ? { observer, evidence: null }
-      : { observer: node, evidence: { Reason: `The agent has exited with an error: ${exitReason}` } };
+      : { observer: node, evidence: { ...noEvidence, Reason: 'error', Detail: exitReason } };
   return { node, nodeId, incarnation, state, fromAgoMs, ...source };
 }
 

@@ -3,7 +3,9 @@
  * node changes when the servers have verified the observation (`verify.ts`). The rules are in three tables, for a new member, an alive
  * node and an absent node. In each table, the first rule that applies decides.
  */
+
 import { isReachable } from '../../proto/schema/member-report.ts';
+import { noEvidence } from '../../proto/text/failure-sentence.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import { type GossipMember, isUp } from '../gossip-view.ts';
 import {
@@ -85,7 +87,8 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
     'another agent has its name',
     ({ row, member }) =>
       member !== undefined && isUp(member) && member.id !== row.id && member.copyOf !== row.id,
-    ({ row, member }) => write(failCommand(row, { Reason: `node id ${member?.id} took the name over` })),
+    ({ row, member }) =>
+      write(failCommand(row, { ...noEvidence, Reason: 'replaced', Detail: member?.id ?? '' })),
   ],
   [
     'one verification without an answer may be due to packet loss',

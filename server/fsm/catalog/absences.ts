@@ -4,7 +4,7 @@ import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { isReturnRecorded, type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import { putCheck } from './checks.ts';
-import { failedOutput } from './nodes.ts';
+import { failureFields, returnFields } from './node-event-fields.ts';
 import { putService } from './services.ts';
 
 export interface NodeAbsence {
@@ -30,8 +30,9 @@ export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsen
     Node,
     From: 'alive',
     To: state,
-    Output: state === 'failed' ? failedOutput : '',
     Cause: 'late',
+    // No agent or server saw this failure, so it has no evidence of its own.
+    ...(state === 'failed' && failureFields(null)),
     Life: life,
   });
   recordExit(change, row, offset, { state, goneWallMs: body.goneWallMs });
@@ -47,7 +48,7 @@ export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsen
     From: state,
     To: 'alive',
     Life: life + 1,
-    Evidence: body.evidence,
+    ...returnFields(body.evidence),
     ...returned,
   });
   if (!losesRows) return {};

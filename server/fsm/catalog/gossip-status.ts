@@ -12,6 +12,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { expectBack } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
+import { failureFields } from './node-event-fields.ts';
 import {
   deleteNode,
   failedOutput,
@@ -66,9 +67,8 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
     Node: row.name,
     From: row.state,
     To: 'failed',
-    Output: failedOutput,
     Cause: observedMs === undefined ? 'probe' : 'late',
-    Evidence: body.evidence,
+    ...failureFields(body.evidence),
     Life: row.life,
   });
   recordExit(change, row, offset, { state: 'failed', goneWallMs: observedMs ?? change.timeMs });

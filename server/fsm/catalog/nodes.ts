@@ -12,8 +12,10 @@ import type { CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import { isSameData } from '../plain-data.ts';
 import { writeCheck } from './checks.ts';
+import { returnFields } from './node-event-fields.ts';
 import { putConsulService } from './servers.ts';
 
+/** The outputs of the check `serfHealth`. Clients of Consul know the first two, so they must not change. */
 export const aliveOutput = 'Agent alive and reachable';
 export const failedOutput = 'Agent not live or unreachable';
 export const leftOutput = 'Agent left the cluster';
@@ -138,7 +140,7 @@ function comeAlive(
     From: before?.state ?? '',
     To: 'alive',
     Cause: 'join',
-    Evidence: evidence,
+    ...returnFields(evidence),
     Life: row.life,
   });
   updateSerfHealth(change, row.name, 'passing', aliveOutput);

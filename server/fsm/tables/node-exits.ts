@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { failureFields } from '../catalog/node-event-fields.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -117,7 +118,7 @@ function applyNodeEvidence(
   change.emit({
     Kind: 'node.evidence',
     Node: body.node,
-    Evidence: body.evidence,
+    ...failureFields(body.evidence),
     Ref: exit.offset,
     Life: body.life,
   });

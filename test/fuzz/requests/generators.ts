@@ -3,6 +3,7 @@
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { decode } from '../../../proto/codec.ts';
 import type { State } from '../../../server/fsm/state.ts';
+import { declaredBy } from '../../proto/failures.ts';
 import { signerOf } from '../../server/acl/fixtures.ts';
 import { applicant } from '../../server/enrollment/fixtures.ts';
 import type { SeededRandom } from '../../sim/machine/random.ts';
@@ -108,7 +109,6 @@ function observe(w: World): Request {
     };
     return request('liveness.reportGaps', { node, nodeId: `id-${node}`, gaps: [gap] });
   }
-  const lastProbe = { address: '192.0.2.1:8301', helpers: [{ name: 's1', result: 'nack' }] };
   const observation = {
     ...{
       node,
@@ -118,7 +118,7 @@ function observe(w: World): Request {
       state: w.random.pick(['failed', 'failed', 'left']),
     },
     fromAgoMs: w.random.pick([0, 30_000]),
-    evidence: { declaredBy: observer, lastProbe, confirmations: [{ from: 's1' }] },
+    evidence: declaredBy(observer!, { Witnesses: ['s1'] }),
   };
   return request('liveness.observe', { observations: [observation] });
 }

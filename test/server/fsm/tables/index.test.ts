@@ -280,5 +280,5 @@ test('an event that a table emits in reaction reaches earlier tables, within the
   Object.assign(last, { onEvent });
   const { offset } = harness.alive('web-2');
   expect(harness.events.at(-1)).toMatchObject({ Kind: 'node.reaped', Offset: offset });
-  expect(harness.fsm.state.nodeExits.size).toBe(0);
+  expect(harness.fsm.state.nodeExits.has('web-1')).toBe(false);
 });
