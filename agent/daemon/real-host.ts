@@ -81,9 +81,15 @@ async function askSystemd({ dataDir }: AgentConfig): Promise<ProcessKill | null>
   return previousKill;
 }
 
+/**
+ * The systemd unit passes the boot id in a variable, because the service has its own /proc. If the host is a container, that /proc shows
+ * the boot id of the physical machine, which stays the same when the container reboots. systemd writes the id without dashes.
+ */
 async function readBootId(): Promise<string | null> {
-  const text = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => '');
-  return text.trim() || null;
+  const text =
+    process.env.ROLLCALL_BOOT_ID ??
+    (await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => ''));
+  return text.trim().replaceAll('-', '') || null;
 }
 
 /** What checks need to run programs and connect. Depends on the node id, so a new one is made when that changes. */
