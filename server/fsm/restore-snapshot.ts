@@ -15,8 +15,8 @@ import { count } from './table.ts';
 export function restoreSnapshot(change: Change<State>, saved: State): void {
   const { state } = change;
   const isSameLog = saved.events.logId === state.events.logId;
-  if (isSameLog) state.elapsedMs = Math.max(state.elapsedMs, saved.elapsedMs);
-  const shiftMs = isSameLog ? 0 : state.elapsedMs - saved.elapsedMs;
+  if (isSameLog) state.clusterMs = Math.max(state.clusterMs, saved.clusterMs);
+  const shiftMs = isSameLog ? 0 : state.clusterMs - saved.clusterMs;
   const context = { isSameLog, shiftMs, catalogBefore: state.catalog, offsetBefore: state.events.last };
   // Offsets that this log had used before it lost its newest events are not used again.
   change.skip((isSameLog ? saved : state).events.last, 'a snapshot was restored: read the catalog again');
@@ -52,13 +52,16 @@ export function recordsIn(number: number, bytes: Uint8Array, level: number): Sta
 /** The schemas of rows ignore unknown keys, and those must not be too deep to compare or to encode. */
 const recordDepthMax = 32;
 
+/** The event log stores offsets in 48 bits, and the cluster must have room to go on counting from a restored offset or time. */
+const counter = count.max(2 ** 47);
+
 const head = z.object({
   format: count,
   index: count,
   term: count,
   level: count,
-  elapsedMs: count,
-  events: z.object({ logId: z.string(), first: count, last: count, timeMs: z.number() }),
+  clusterMs: counter,
+  events: z.object({ logId: z.string(), first: counter, last: counter, wallMs: z.number() }),
 });
 
 function headProblem(row: unknown, clusterLevel: number): string | null {

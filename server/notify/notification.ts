@@ -17,9 +17,9 @@ export interface Alert {
   /** Output of the check. For a node, one sentence: why it was declared failed or, after its return, why it was gone. */
   readonly output: string;
   /** Start of the problem, Unix milliseconds. */
-  readonly sinceMs: number;
+  readonly sinceWallMs: number;
   /** End of the problem, Unix milliseconds; null while it lasts. */
-  readonly resolvedMs: number | null;
+  readonly resolvedWallMs: number | null;
   /** Labels of the check, and `datacenter`. */
   readonly labels: Readonly<Record<string, string>>;
   /** Offset of the event in the event log. */

@@ -4,7 +4,7 @@ import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
 import { formatAge } from './time.ts';
 
 export interface StoryStep {
-  readonly atMs: number;
+  readonly atWallMs: number;
   readonly text: string;
 }
 
@@ -32,14 +32,14 @@ export function tellFailure(node: string, evidence: unknown): FailureStory | nul
   const isCrash = evidence.Reason === 'refused';
   const steps = [
     ...probes.flatMap((probe) =>
-      probe === null ? [] : { atMs: Date.parse(probe.At), text: tellProbe(DeclaredBy, probe) },
+      probe === null ? [] : { atWallMs: Date.parse(probe.At), text: tellProbe(DeclaredBy, probe) },
     ),
     {
-      atMs: Date.parse(Gossip.SuspectedAt),
+      atWallMs: Date.parse(Gossip.SuspectedAt),
       text: `${Gossip.SuspectedBy} suspected that it had failed. ${others}`.trim(),
     },
     {
-      atMs: Date.parse(Gossip.FailedAt),
+      atWallMs: Date.parse(Gossip.FailedAt),
       text: isCrash
         ? `${DeclaredBy} declared it failed.`
         : `${DeclaredBy} declared it failed: in ${formatAge(Suspicion.DurationMs)} it did not contradict.`,
@@ -49,7 +49,7 @@ export function tellFailure(node: string, evidence: unknown): FailureStory | nul
     summary: isCrash
       ? `The host of ${node} responds, but the agent on it is not running.`
       : `${node} did not respond to any member: the host is down, or the network to it is.`,
-    steps: steps.sort((a, b) => a.atMs - b.atMs),
+    steps: steps.sort((a, b) => a.atWallMs - b.atWallMs),
     doubt: doubtOf(DeclaredBy, Gossip),
   };
 }

@@ -17,7 +17,7 @@ const nodeExit = z.object({
   /** The offset of that event. */
   offset: count,
   /** The time of that event on the clock of the cluster, in milliseconds. */
-  elapsedMs: z.number(),
+  clusterMs: z.number(),
   /** How and when the present absence began; null while the node is alive. */
   current: z.object({ state: z.enum(['failed', 'left']), goneWallMs: z.number() }).nullable(),
   /** The absences that have ended, the last one to be logged first. */
@@ -49,20 +49,20 @@ export const nodeExitsTable = defineTable({
     for (const [node, exit] of saved.nodeExits) {
       if (isKept(node)) continue;
       const offset = isSameLog ? exit.offset : 0;
-      state.nodeExits.set(node, { ...exit, offset, elapsedMs: exit.elapsedMs + shiftMs });
+      state.nodeExits.set(node, { ...exit, offset, clusterMs: exit.clusterMs + shiftMs });
     }
   },
   commands: {
     'node.evidence': { level: 1, version: 1, apply: applyNodeEvidence },
   },
-  onEvent({ state, timeMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
+  onEvent({ state, wallMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
     const { nodeExits, absentNodes, catalog } = state;
     // A reaped node that is expected back keeps its entry, so that its return can say how long the node was gone.
     if (Kind === 'node.reaped') return !(Cause === 'reap' && absentNodes.has(Node)) && nodeExits.delete(Node);
     if (Kind === 'node.retired') return catalog.node(Node) === undefined && nodeExits.delete(Node);
     const exit = Kind === 'node.recovered' || Kind === 'node.joined' ? nodeExits.get(Node) : undefined;
     if (exit?.current == null) return false;
-    const returnedWallMs = Cause === 'late' ? Date.parse(ObservedAt) : timeMs;
+    const returnedWallMs = Cause === 'late' ? Date.parse(ObservedAt) : wallMs;
     nodeExits.set(Node, withReturn(exit, returnedWallMs));
     return true;
   },
@@ -101,10 +101,10 @@ export function recordExit(
   offset: number,
   absence: NonNullable<NodeExit['current']>,
 ): void {
-  const { nodeExits, elapsedMs } = change.state;
+  const { nodeExits, clusterMs } = change.state;
   const earlier = nodeExits.get(name);
   const current = (stateBefore === 'failed' && earlier?.current) || absence;
-  nodeExits.set(name, { life, offset, elapsedMs, current, past: earlier?.past ?? [] });
+  nodeExits.set(name, { life, offset, clusterMs, current, past: earlier?.past ?? [] });
   change.markChanged(nodeExitsTable.name);
 }
 

@@ -29,7 +29,7 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
     logger: silent,
     hasAccessControl: false,
     limits: {},
-    elapsedMs: () => clock.nowMs(),
+    clusterMs: () => clock.nowMs(),
     state: () => harness.fsm.state,
     propose: async (body) => void harness.commit(body),
     isElectionLogged: () => true,

@@ -12,7 +12,7 @@ beforeEach(() => {
   harness = new FsmHarness();
   term = 1;
   harness.alive('web');
-  harness.timeMs += 24 * hourMs;
+  harness.wallMs += 24 * hourMs;
   harness.newEvents();
 });
 
@@ -23,13 +23,13 @@ function gapOf(fromAgoMs: number, untilAgoMs: number, fields: Partial<RunGap> = 
 
 function electAfter(leaderlessMs: number): void {
   term += 1;
-  const leaderlessSinceMs = harness.timeMs - leaderlessMs;
-  harness.commit({ kind: 'leader.elected', v: 1, node: 's1', nodeId: 'id-s1', term, leaderlessSinceMs });
+  const leaderlessSinceWallMs = harness.wallMs - leaderlessMs;
+  harness.commit({ kind: 'leader.elected', v: 1, node: 's1', nodeId: 'id-s1', term, leaderlessSinceWallMs });
   harness.newEvents();
 }
 
 /** Returns the new events. */
-function report(gap: RunGap, wallMs = harness.timeMs) {
+function report(gap: RunGap, wallMs = harness.wallMs) {
   const { state } = harness.fsm;
   const command = absenceCommand(state, state.catalog.node('web')!, gap, wallMs);
   harness.newEvents();
@@ -38,12 +38,12 @@ function report(gap: RunGap, wallMs = harness.timeMs) {
 }
 
 function explain(gaps: RunGap[], recordedForMs = 1_000 * hourMs) {
-  return explainReturn(harness.fsm.state, 'web', { gaps, recordedForMs }, harness.timeMs);
+  return explainReturn(harness.fsm.state, 'web', { gaps, recordedForMs }, harness.wallMs);
 }
 
 test('a gap that no leader saw becomes two events with their own times, once', () => {
   electAfter(hourMs);
-  const wallMs = harness.timeMs;
+  const wallMs = harness.wallMs;
   const timeOf = (agoMs: number) => new Date(wallMs - agoMs).toISOString();
   expect(report(gapOf(hourMs, 20_000))).toMatchObject([
     { Kind: 'node.failed', Cause: 'late', ObservedAt: timeOf(hourMs) },
@@ -64,12 +64,12 @@ test('a node that left and joined again without a leader loses its checks and ge
 });
 
 test('a failure that a leader logged just after a gap belongs to that gap, unless the next gap had begun', () => {
-  const returnedMs = harness.timeMs;
-  harness.timeMs += 2_000;
+  const returnedWallMs = harness.wallMs;
+  harness.wallMs += 2_000;
   harness.failed('web');
   harness.alive('web');
-  expect(report(gapOf(70_000, 10_000), returnedMs + 10_000)).toEqual([]);
-  expect(report(gapOf(70_000, 10_000, { ranForMs: 500 }), returnedMs + 10_000)).toHaveLength(2);
+  expect(report(gapOf(70_000, 10_000), returnedWallMs + 10_000)).toEqual([]);
+  expect(report(gapOf(70_000, 10_000, { ranForMs: 500 }), returnedWallMs + 10_000)).toHaveLength(2);
 });
 
 test('a data directory from an old backup does not make a host absent since the backup', () => {
@@ -108,25 +108,25 @@ test.each<[string, RunGap[], object | null]>([
   ['a last save long before the failure', [gapOf(5 * hourMs, 1_000)], null],
 ])('the reason for a failure an hour ago, with %s', (_, gaps, expected) => {
   harness.failed('web');
-  harness.timeMs += hourMs;
+  harness.wallMs += hourMs;
   expect(explain(gaps)).toEqual(expected && expect.objectContaining(expected));
 });
 
 test('an agent that has lost its record does not blame the network', () => {
   harness.failed('web');
-  harness.timeMs += hourMs;
+  harness.wallMs += hourMs;
   expect(explain([], 2_000)).toBeNull();
 });
 
 test('an agent that left, and could not save that, does not say that it crashed', () => {
   harness.commit({ kind: 'node.left', v: 1, node: 'web', life: 1, cause: 'leave' });
-  harness.timeMs += 60_000;
+  harness.wallMs += 60_000;
   expect(explain([gapOf(70_000, 0)])).toBeNull();
 });
 
 test('a node that was reaped still gets its reason, until it is retired', () => {
   harness.failed('web');
-  harness.timeMs += 80 * hourMs;
+  harness.wallMs += 80 * hourMs;
   harness.commit({ kind: 'node.reap', v: 1, node: 'web', life: 1 });
   expect(explain([gapOf(80 * hourMs + 9_000, 0)])).toMatchObject({ Absence: 'host_crashed' });
   harness.commit({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
