@@ -1,5 +1,6 @@
 /** Problems of nodes. A node that has failed or was shut down is expected back until it is retired. */
 
+import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import { isMaintenanceId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { missingAfterDefaultMs } from '../../../proto/schema/constants.ts';
@@ -9,7 +10,7 @@ import { formatDuration } from '../../../proto/text/duration.ts';
 import { resumeChecks } from './checks.ts';
 import { end, fail, momentOf, outputLengthMax, type ProblemChange, pause, put } from './lifecycle.ts';
 import { serviceSubject } from './services.ts';
-import { type AbsentNode, rowsOf } from './state.ts';
+import { type AbsentNode, type ProblemRow, rowsOf } from './state.ts';
 import { subjectOf } from './subject.ts';
 
 /** With more, the oldest is retired. */
@@ -91,7 +92,7 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
       state.absentNodes.delete(node);
       state.retiringNodes.delete(node);
       // The output says why the host was gone, and becomes the text of the recovery notification.
-      end(change, own, at, 'alive', output);
+      end(change, own && withRealStart(own, event, at.wallMs), at, 'alive', output);
       resumeChecks(change, node, at);
       return;
     case 'node.left':
@@ -108,6 +109,15 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
       closeProblems(change, event, 'left');
       return;
   }
+}
+
+/**
+ * Moves the start of a node's problem back to when the host really went away, which only the returning agent knows. After a power cut
+ * of an hour, a host that boots late is logged as failed only a minute after the election.
+ */
+function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedWallMs: number): ProblemRow {
+  const { AbsentMs = 0 } = (Evidence ?? {}) as AbsenceEvidence;
+  return { ...problem, sinceWallMs: Math.min(problem.sinceWallMs, returnedWallMs - AbsentMs) };
 }
 
 function pauseChecks(change: ProblemChange, event: HealthEvent): void {

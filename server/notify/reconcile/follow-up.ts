@@ -58,11 +58,14 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   const output = isHidden ? member.alert.output : shortOutput(currentOutput(problem), kind);
   const resolvedWallMs =
     current === null ? Math.max(problem?.ended?.atWallMs ?? wallMs, member.alert.sinceWallMs) : null;
+  // A host that returns may say that it went away earlier than the servers knew.
+  const realStartWallMs = status === 'alive' ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
+  const sinceWallMs = Math.min(member.alert.sinceWallMs, realStartWallMs);
   const isSteady = clusterMs - member.changedClusterMs >= steadyMs || status === '' || status === 'left';
   return {
     ...member,
     problem: problem?.id ?? member.problem,
-    alert: { ...member.alert, status, output, resolvedWallMs },
+    alert: { ...member.alert, status, output, sinceWallMs, resolvedWallMs },
     current,
     changedClusterMs: current === member.current ? member.changedClusterMs : clusterMs,
     flapping: isSteady ? 'no' : member.flapping,
@@ -118,6 +121,9 @@ function isDeregistered({ input }: Pass, { node, service }: Member['alert']): bo
 function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident | null {
   const members = incident.members.filter(({ notifiesEnd }) => notifiesEnd);
   if (members.length === 0) return null;
+  // A host that returns may say that it went away earlier than the servers knew.
+  const realStartWallMs = status === 'alive' ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
+  const sinceWallMs = Math.min(member.alert.sinceWallMs, realStartWallMs);
   const isSteady = members.every(
     ({ flapping, alert }) => flapping === 'yes' && ['passing', 'alive'].includes(alert.status),
   );

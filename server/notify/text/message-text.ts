@@ -74,7 +74,9 @@ function stateOf({ kind, alerts, note = '' }: Headline): string {
     case 'partly_resolved':
       return `Partly ${endWordOf(alerts) === 'Recovered' ? 'recovered' : 'ended'}`;
     case 'resolved':
-      return `${endWordOf(alerts)} after ${durationOf(alerts, 0)}`;
+      return isLengthUnknown(alerts)
+        ? endWordOf(alerts)
+        : `${endWordOf(alerts)} after ${durationOf(alerts, 0)}`;
     case 'summary':
       return alerts.some(({ resolvedWallMs }) => resolvedWallMs === null)
         ? 'Summary, not all recovered'
@@ -111,6 +113,7 @@ export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
   const duration = durationOf(alerts, atWallMs);
   const isShort = (endWallMs ?? atWallMs) - startWallMs < 60_000;
   if (endWallMs === null) return isShort ? `Since ${start} UTC` : `Since ${start} UTC (${duration})`;
+  if (isLengthUnknown(alerts)) return `Until ${start} UTC; the start is not known`;
   if (isShort) return `At ${start} UTC for ${duration}`;
   return `From ${start} to ${clockTime(endWallMs, atWallMs)} UTC (${duration})`;
 }
@@ -120,6 +123,13 @@ export function durationOf(alerts: readonly Alert[], atWallMs: number): string {
   if (alerts.length === 0) return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
   return durationText(Math.max(0, (endWallMs ?? atWallMs) - startWallMs));
+}
+
+/** When an agent could not save the time at which it stopped, its absence is logged as beginning at the moment of its return. */
+function isLengthUnknown(alerts: readonly Alert[]): boolean {
+  return alerts.every(
+    ({ status, sinceWallMs, resolvedWallMs }) => status === 'alive' && sinceWallMs === resolvedWallMs,
+  );
 }
 
 function spanOf(alerts: readonly Alert[]): { startWallMs: number; endWallMs: number | null } {

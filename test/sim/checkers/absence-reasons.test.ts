@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { wallStartMs } from '../machine/clock.ts';
+import { wrongReason } from './absence-reasons.ts';
+import { NodeHistory } from './node-history.ts';
+
+function event(atMs: number, Kind: string, To: string, Evidence: AbsenceEvidence | null = null): HealthEvent {
+  const Time = new Date(wallStartMs + atMs).toISOString();
+  return { Offset: atMs, Kind, Node: 'web', To, Time, Evidence } as HealthEvent;
+}
+
+test.each<[AbsenceEvidence | null, boolean]>([
+  [{ Absence: 'host_crashed', AbsentMs: 63_000 }, true],
+  [{ Absence: 'host_crashed', AbsentMs: 52_000 }, false],
+  [{ Absence: 'host_crashed', AbsentMs: 80_000 }, false],
+  [{ Absence: 'agent_killed', AbsentMs: 63_000 }, false],
+  [{ Absence: 'unreachable', AbsentMs: 52_000 }, false],
+  [null, false],
+])('after a power cut of a minute, the evidence %j is right: %s', (evidence, isRight) => {
+  const history = new NodeHistory('web');
+  history.left('kill', 100_000);
+  history.booted();
+  history.returned(160_000);
+  const events = [
+    event(108_000, 'node.failed', 'failed'),
+    event(160_200, 'node.recovered', 'alive', evidence),
+  ];
+  expect(wrongReason(history, events) === '').toBe(isRight);
+});
