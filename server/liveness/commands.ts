@@ -56,7 +56,7 @@ export function exitCommand(facts: RowFacts): CommandBody {
   const exits = currentExits(facts);
   // Take the latest of the observed times, because a member that was cut off itself has seen the node as failed for too long.
   const agoMs = Math.min(...exits.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
-  const late = Number.isFinite(agoMs) ? { observedMs: wallMsOf(agoMs, wallMs) } : {};
+  const late = Number.isFinite(agoMs) ? { observedWallMs: wallMsOf(agoMs, wallMs) } : {};
   if (hasLeft(facts, exits)) return { ...leaveCommand(row, 'leave'), ...late };
   return { ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)), ...late };
 }

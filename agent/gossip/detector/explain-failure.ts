@@ -52,7 +52,7 @@ export function explainFailure(
 function describeProbe(probe: ProbeEvidence | null): FailedProbe | null {
   if (probe === null) return null;
   return {
-    At: isoTime(probe.atMs),
+    At: isoTime(probe.atWallMs),
     Address: probe.address,
     TimeoutMs: probe.timeoutMs,
     IntervalMs: probe.intervalMs,

@@ -168,7 +168,7 @@ test('only the newest refused records are kept', async () => {
   await host.start();
   for (let revision = 1; revision <= 40; revision++) {
     host.runtime.setAside([
-      { record: { kind: 'check.remove', revision, observedAtMs: 0, check: 'a' }, reason: `${revision}` },
+      { record: { kind: 'check.remove', revision, observedAtWallMs: 0, check: 'a' }, reason: `${revision}` },
     ]);
   }
   await host.clock.settleFor(3_000);

@@ -38,7 +38,7 @@ function make(isServer = false) {
 function changeOf(kind: MembershipChange['kind'], name: string, evidence: Evidence | null = null) {
   const state = kind === 'failed' ? ('failed' as const) : ('alive' as const);
   const member = { name, address: { host: '10.0.0.1', port: 8301 }, tags: { id: `id-${name}` }, state };
-  return { kind, member: { ...member, incarnation: 1, sinceMs: 0, vsn: [] }, evidence };
+  return { kind, member: { ...member, incarnation: 1, sinceWallMs: 0, vsn: [] }, evidence };
 }
 
 test('evidence is sent at once, and again if no leader got it', async () => {
