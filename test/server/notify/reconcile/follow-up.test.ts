@@ -205,5 +205,6 @@ test('the recovery of a host says why it was gone, alone and in a group, and cla
   const sentence = 'Gone for 3 min: the host lost power or crashed, and has booted again.';
   expect(recoveryText({ a: crashed })).toContain(`\n${sentence}`);
   expect(recoveryText({ a: { AbsentMs: 185_000 } })).toMatch(/UTC[^\n]*\nBefore: s1 got no answer[^\n]*$/);
-  expect(recoveryText({ a: crashed, b: crashed, c: crashed })).toContain(`- node b: ${sentence}`);
+  const group = Object.fromEntries([...'abcdefgh'].map((node) => [node, crashed]));
+  expect(recoveryText(group)).toContain(`- node b: ${sentence}`);
 });
