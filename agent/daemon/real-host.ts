@@ -1,6 +1,7 @@
 /** Clock, randomness, disk, network and check types of this host. With `--dev` the disk is in memory. */
 
 import { createHash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { realCheckHost } from '../../checks/host/real-check-host.ts';
 import { isExpected } from '../../proto/errors.ts';
@@ -9,6 +10,7 @@ import { hostClock } from '../../proto/host-clock.ts';
 import { hostRandom } from '../../proto/host-random.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { tcp } from '../../proto/rpc/tcp.ts';
+import type { ProcessKill } from '../../proto/schema/absence.ts';
 import { DataFolder, type FolderLock } from '../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { startDns } from '../dns/server.ts';
@@ -20,6 +22,7 @@ import { MemoryDisk } from '../host/memory-disk.ts';
 import { makeDataDirPrivate } from '../host/private-data-dir.ts';
 import { startHttp } from '../http/server.ts';
 import type { AgentHost } from '../start/context.ts';
+import { countSurvivedKills, runtimeFolder, takePreviousKill } from './previous-kill.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
 /** Data directory in the memory disk of `--dev`. */
@@ -32,6 +35,7 @@ export async function openHost(
 ): Promise<{ host: AgentHost; folder: DataFolder }> {
   const clock = hostClock();
   const random = hostRandom();
+  const previousKill = await askSystemd(config);
   const { disk, lock, onDiskProblem } = openDisk(config, clock);
   // Registered before the first write.
   onDiskProblem?.((problem) => {
@@ -55,6 +59,9 @@ export async function openHost(
     disk,
     network,
     checkHost,
+    ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
+    bootId: await readBootId(),
+    previousKill,
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),
     startGossip,
     startHttp,
@@ -63,6 +70,26 @@ export async function openHost(
     defer: setImmediate,
   };
   return { host, folder };
+}
+
+/** Finds out how the previous process ended, and prepares the same answer for the next process. */
+async function askSystemd({ dataDir }: AgentConfig): Promise<ProcessKill | null> {
+  const folder = runtimeFolder();
+  if (folder === null || dataDir === null) return null;
+  const previousKill = await takePreviousKill(folder, dataDir);
+  await countSurvivedKills(folder);
+  return previousKill;
+}
+
+/**
+ * The systemd unit passes the boot id in a variable, because the service has its own /proc. If the host is a container, that /proc shows
+ * the boot id of the physical machine, which stays the same when the container reboots. systemd writes the id without dashes.
+ */
+async function readBootId(): Promise<string | null> {
+  const text =
+    process.env.ROLLCALL_BOOT_ID ??
+    (await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => ''));
+  return text.trim().replaceAll('-', '') || null;
 }
 
 /** What checks need to run programs and connect. Depends on the node id, so a new one is made when that changes. */

@@ -64,12 +64,9 @@ export class LocalRuntime {
   readonly journal: Journal;
   readonly state: LocalState;
   readonly services: LocalServices;
-  /** When an earlier run last saved its state, in Unix milliseconds; 0 if none did. */
-  readonly lastRanWallMs: number;
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
   readonly #states: StoredValue<readonly SavedCheck[]>;
-  readonly #savedWallMs: StoredValue<number>;
   readonly #refused: StoredValue<readonly unknown[]>;
   readonly #logger: Logger;
   readonly #stopping = new AbortController();
@@ -83,8 +80,6 @@ export class LocalRuntime {
     this.journal = journal;
     this.#clock = clock;
     this.#rows = rows;
-    this.#savedWallMs = store.value('saved-at');
-    this.lastRanWallMs = this.#savedWallMs.read() ?? rows.read()?.savedWallMs ?? 0;
     this.#logger = logger;
     this.#refused = store.value('refused-records');
     this.#states = store.value<readonly SavedCheck[]>('checks');
@@ -207,14 +202,8 @@ export class LocalRuntime {
     await this.store.close();
   }
 
-  /** Stores that the agent runs now; the next start has it as `lastRanWallMs`. */
-  saveTime(): void {
-    this.#savedWallMs.write(this.#clock.wallMs());
-  }
-
   #save(): void {
     const { id: journalId, lastRevision: revision } = this.journal;
-    this.saveTime();
     // Each change of the rows is a record of the journal.
     const version = `${journalId} ${revision} ${this.#keepsResults}`;
     if (version !== this.#rowsVersion) {

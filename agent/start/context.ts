@@ -4,6 +4,7 @@ import type { CheckHost } from '../../checks/types/index.ts';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { StreamNetwork } from '../../proto/rpc/client.ts';
+import type { ProcessKill } from '../../proto/schema/absence.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
@@ -25,6 +26,12 @@ export interface AgentHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly disk: Disk;
+  /** The real disk, whose writes fail when it is full, if `disk` then continues in memory. Default: `disk`. */
+  readonly directDisk?: Disk;
+  /** The id that the kernel chose when the host booted. Null or missing if the system has no such id. */
+  readonly bootId?: string | null;
+  /** The signal that ended the previous process of this agent. Null or missing if no signal ended it, or if that is not known. */
+  readonly previousKill?: ProcessKill | null;
   /** What check types need of the host. */
   readonly checkHost: Omit<CheckHost, 'aliases' | 'leaderClock'>;
   readonly network: StreamNetwork;

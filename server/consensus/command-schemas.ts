@@ -60,7 +60,7 @@ const outage = { scope: text, failing: count, total: count };
 type Declared = z.infer<typeof aclCommand | typeof catalogCommand>['kind'] | 'cron.ping';
 
 const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind>, 'kind' | 'v'>> } = {
-  'node.alive': { identity: agentIdentity, incarnation: count },
+  'node.alive': { identity: agentIdentity, incarnation: count, evidence: evidence.optional() },
   'node.failed': { node: name, life: count, evidence, observedWallMs: unixMs.optional() },
   'node.absence': {
     node: name,

@@ -1,43 +1,50 @@
 /**
- * Keeps the states of the nodes in the catalog true for one term: collects the facts for `rules.ts`, and does what it decides. All
- * nodes are compared at the start and then every minute, so changes during an election are not lost.
+ * The leader's task that keeps the catalog right about which nodes are alive. It collects the facts about each node in doubt, asks
+ * `rules.ts` what to do, and does that. It compares all nodes with gossip at the start of the term and then every minute, so that a
+ * change during an election is not lost.
  */
 
-import { isExpected, messageOf } from '../../proto/errors.ts';
+import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Observation } from '../../proto/rpc.ts';
+import type { Observation, ParamsOf } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
+import { type RunReport, runReport } from '../../proto/schema/rpc/liveness.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import { withKeys } from '../../proto/with-keys.ts';
-import type { CommandBody } from '../fsm/command.ts';
+import type { Body, CommandBody } from '../fsm/command.ts';
 import type { GossipChange } from '../gossip-view.ts';
 import type { LivenessContext } from './context.ts';
 import { type Facts, needsOwnAgent } from './facts.ts';
+import { absenceCommand, explainReturn } from './gaps.ts';
 import { NodeWatch } from './node-watch.ts';
 import { observationOf } from './observation.ts';
-import { PastAbsences, type WriteAbsence } from './past-absences.ts';
 import { Reachability } from './reachability.ts';
 import { decide } from './rules.ts';
 import { verify } from './verify.ts';
 
 const defaults = { reconnectTimeoutMs: 72 * 60 * 60 * 1000, compareIntervalMs: 60_000 };
-/** After a rejected proposal, and between queries for unknown nodes. */
+/** The wait after a rejected proposal, and between gossip queries for nodes that the leader does not know. */
 const retryMs = 2_000;
 const nodesPerQuery = 64;
-/** Each may need a TCP connection on every server. */
+/** The most nodes that are verified at the same time. Each verification may need a TCP connection on every server. */
 const verificationsMax = 160;
-/** A node that answered within this time is known to run. */
+/** A node that has answered a server within this time counts as running, so a failed ping to the node is blamed on the network. */
 const runningMs = 4_000;
+/**
+ * How long a return waits for the agent to say why it was gone, and how often the agent is asked. An agent often answers pings a moment
+ * before it has connected to a server.
+ */
+const reasonWaitMs = 5_000;
+const reasonRetryMs = 100;
 
 export class Liveness {
   readonly #context: LivenessContext;
   readonly #signal: AbortSignal;
   readonly #sinceMs: number;
-  readonly #absences: PastAbsences;
   readonly #reachability: Reachability;
-  /** By node name, like the following sets. */
+  /** The nodes in doubt, by name. The sets below hold node names too. */
   readonly #watches = new Map<string, NodeWatch>();
   readonly #withEvidence = new Set<string>();
   readonly #queued = { urgent: new Set<string>(), other: new Set<string>() };
@@ -49,7 +56,6 @@ export class Liveness {
     this.#context = context;
     this.#signal = signal;
     this.#sinceMs = clock.nowMs();
-    this.#absences = new PastAbsences(context);
     this.#reachability = new Reachability(context, signal);
     const unsubscribe = gossip.onChange((change) => this.#onChange(change));
     onAbort(signal, () => {
@@ -62,13 +68,24 @@ export class Liveness {
     void every({ clock, signal, intervalMs: retryMs, firstMs: 0 }, () => this.#queryUnknown());
   }
 
-  /** `isOwn`: from the agent of this server. Rejects when a past absence cannot be written yet: the agent reports it again. */
-  async observe(observations: readonly Observation[], isOwn: boolean, write?: WriteAbsence): Promise<void> {
+  /** Takes what an agent has observed about other nodes, and verifies each node that the catalog may have wrong. */
+  observe(observations: readonly Observation[]): void {
     for (const observation of observations) this.#observe(observation);
-    await this.#absences.receive(observations, isOwn, write);
   }
 
-  /** An agent with the rights to this name and id has called. Updates its row first, so that the events of checks follow its return. */
+  /** Returns the commands for those gaps of an agent that the event log lacks. Throws BUSY if the agent has to report them again later. */
+  missingAbsences({ node, nodeId, gaps }: ParamsOf<'liveness.reportGaps'>): CommandBody[] {
+    const { clock, state, isElectionLogged } = this.#context;
+    const row = state().catalog.node(node);
+    if (row?.id !== nodeId || row.state !== 'alive' || !isElectionLogged())
+      throw new ExpectedError('BUSY', `the leader has not yet seen that ${node} is alive`);
+    return gaps.flatMap((gap) => absenceCommand(state(), row, gap, clock.wallMs()) ?? []);
+  }
+
+  /**
+   * Marks a node as alive because its agent has called with the right to this name and id. Resolves when the leader has logged the
+   * return or has to wait, so that the events of the checks come after the return in the log.
+   */
   async ensureNode({ node, nodeId }: AgentIdentity): Promise<void> {
     const { state, propose } = this.#context;
     if (state().revokedNames.has(node)) await propose({ kind: 'enrollment.admit', v: 1, node });
@@ -102,7 +119,7 @@ export class Liveness {
     this.#consider(member.name);
   }
 
-  /** Call it when rows have changed without gossip, as in a restore. */
+  /** Compares every node in the catalog with gossip. Call this method when rows have changed without gossip, as in a restore. */
   compare(): void {
     const { gossip, state } = this.#context;
     const names = new Set([...gossip.members(), ...state().catalog.nodes()].map(({ name }) => name));
@@ -110,7 +127,10 @@ export class Liveness {
     for (const name of this.#withEvidence) if (!names.has(name)) this.#withEvidence.delete(name);
   }
 
-  /** Gossip does not tell a server who failed or left before its start, so it asks other members. */
+  /**
+   * Asks other members about nodes that are alive in the catalog and unknown to gossip. Gossip does not tell a server who failed or
+   * left before that server started.
+   */
   async #queryUnknown(): Promise<void> {
     const { gossip, state } = this.#context;
     const inTurn = [...this.#watches]
@@ -153,7 +173,7 @@ export class Liveness {
       row,
       member,
       idOwner: member && catalog.nodeById(member.id),
-      // A node that left has no checks, and the clock of an earlier leader may have been ahead.
+      // The time is unknown for a node that has left, which has no checks, and when the clock of an earlier leader was ahead.
       rowAgoMs: rowAgoMs > -1 ? rowAgoMs : Number.POSITIVE_INFINITY,
       leadingMs: clock.nowMs() - this.#sinceMs,
       isExpired: row !== undefined && this.#isExpired(row),
@@ -170,7 +190,7 @@ export class Liveness {
     const { clusterMs, limits, state } = this.#context;
     const { nodeExits, outages, servers } = state();
     const exit = nodeExits.get(name);
-    // Most of the nodes that failed in an outage return after it.
+    // Nothing is reaped during an outage, because most of the failed nodes return when the outage ends.
     if (exit?.life !== life || servers.has(id) || outages.size > 0) return false;
     return clusterMs() - exit.clusterMs >= (limits.reconnectTimeoutMs ?? defaults.reconnectTimeoutMs);
   }
@@ -205,16 +225,38 @@ export class Liveness {
     if (!watch.isWriting && !watch.isVerifying) settle(watch);
   }
 
-  /** Any member can answer a ping in the name of an absent node. Only its agent can answer on a connection that has shown its token. */
+  /**
+   * Makes sure that the real agent is back. Any member can answer a ping in the name of an absent node, but only the node's agent can
+   * answer on a connection that has shown its token.
+   */
   async #callAgent(row: NodeRow, watch: NodeWatch): Promise<void> {
-    const { hasAccessControl, name, uptime } = this.#context;
+    const { hasAccessControl, name } = this.#context;
     if (!needsOwnAgent({ row, hasAccessControl }) || watch.facts(name).callerId === row.id) return;
+    if ((await this.#runHistory(row.name, row.id)) !== null) watch.noteCall(row.id);
+  }
+
+  /** Null if the agent does not answer, or sends an invalid answer. */
+  async #runHistory(node: string, nodeId: string): Promise<RunReport | null> {
     try {
-      await uptime(row.name);
-      watch.noteCall(row.id);
+      return runReport.safeParse(await this.#context.runHistory(node, nodeId)).data ?? null;
     } catch (error) {
       if (!isExpected(error)) throw error;
+      return null;
     }
+  }
+
+  /** Adds to the command of a return why the node was gone. Returns null if the agent has not answered and should be asked again. */
+  async #withReason(command: Body<'node.alive'>, watch: NodeWatch): Promise<CommandBody | null> {
+    const { clock, gossip, state, isElectionLogged } = this.#context;
+    const { node, nodeId } = command.identity;
+    // Agents of Consul and Serf cannot be asked.
+    if (gossip.member(node)?.isRollcall === false) return command;
+    watch.askedWhyMs ??= clock.nowMs();
+    const report = await this.#runHistory(node, nodeId);
+    if (report === null || !isElectionLogged())
+      return clock.nowMs() - (watch.askedWhyMs ?? 0) < reasonWaitMs ? null : command;
+    const evidence = explainReturn(state(), node, report, clock.wallMs());
+    return evidence === null ? command : { ...command, evidence: { ...evidence } };
   }
 
   #startQueued(): void {
@@ -227,10 +269,18 @@ export class Liveness {
     }
   }
 
-  async #write(node: string, watch: NodeWatch, command: CommandBody, { observations }: Facts): Promise<void> {
-    const { clock, logger, propose } = this.#context;
+  async #write(node: string, watch: NodeWatch, decided: CommandBody, { observations }: Facts): Promise<void> {
+    const { clock, logger, propose, state } = this.#context;
     watch.isWriting = true;
     const end = watch.beginWrite();
+    const isReturn = decided.kind === 'node.alive' && state().nodeExits.get(node)?.current != null;
+    const command = isReturn ? await this.#withReason(decided, watch) : decided;
+    if (command === null || this.#signal.aborted) {
+      // The rules decide again before the next attempt, because the node may be gone by then.
+      await sleep(clock, reasonRetryMs, this.#signal);
+      watch.isWriting = false;
+      return this.#consider(node);
+    }
     try {
       await propose(command);
       end();
@@ -240,7 +290,7 @@ export class Liveness {
       else this.#withEvidence.delete(node);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      // For example during a leadership transfer, which may fail.
+      // A proposal is rejected, for example, during a leadership transfer. The transfer may fail, so this leader tries again.
       logger.debug(`cannot write the state of node ${node}: ${messageOf(error)}`, { command: command.kind });
       settle(watch);
       await sleep(clock, retryMs, this.#signal);

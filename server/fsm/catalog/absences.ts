@@ -1,30 +1,27 @@
-/** Records absences that gossip observed while there was no leader. */
+/** Adds an absence to the event log after it has ended. The agent reports such an absence if no leader noticed it, as in a power cut. */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
-import { isExitRecorded, type NodeExitsState, recordExit, recordReturn } from '../tables/node-exits.ts';
+import { isReturnRecorded, type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import { putCheck } from './checks.ts';
-import { failedOutput } from './nodes.ts';
+import { failureFields, returnFields } from './node-event-fields.ts';
 import { putService } from './services.ts';
 
-/** Times are Unix milliseconds of the leader's clock. */
 export interface NodeAbsence {
   readonly node: string;
   readonly nodeId: string;
   readonly state: 'failed' | 'left';
   readonly goneWallMs: number;
   readonly returnedWallMs: number;
+  /** Why the node was gone, as `AbsenceEvidence`; null if that is not known. */
   readonly evidence: HealthEvent['Evidence'];
 }
 
-/**
- * The node is alive now and was alive under the last leader. Writes both missing events, with their original
- * times.
- */
+/** Writes the exit and the return of an alive node, with their real times in `ObservedAt`. Does nothing if the log already has the absence. */
 export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsence): ApplyResult {
   const row = change.catalog.node(body.node);
   if (row === undefined || row.external || row.id !== body.nodeId || row.state !== 'alive') return unchanged;
-  if (isExitRecorded(change.state, row.name, body)) return unchanged;
+  if (isReturnRecorded(change.state, row.name, body.returnedWallMs)) return unchanged;
   const { life, name: Node } = row;
   const { state } = body;
   const offset = change.emit({
@@ -33,13 +30,12 @@ export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsen
     Node,
     From: 'alive',
     To: state,
-    Output: state === 'failed' ? failedOutput : '',
     Cause: 'late',
-    Evidence: body.evidence,
+    // No agent or server saw this failure, so it has no evidence of its own.
+    ...(state === 'failed' && failureFields(null)),
     Life: life,
   });
-  recordExit(change, row, offset, body.goneWallMs);
-  recordReturn(change, Node, body.returnedWallMs);
+  recordExit(change, row, offset, { state, goneWallMs: body.goneWallMs });
   const services = change.catalog.servicesOf(Node);
   const checks = change.catalog.checksOf(Node);
   const losesRows = state === 'left' && !change.state.servers.has(row.id);
@@ -52,6 +48,7 @@ export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsen
     From: state,
     To: 'alive',
     Life: life + 1,
+    ...returnFields(body.evidence),
     ...returned,
   });
   if (!losesRows) return {};

@@ -1,4 +1,7 @@
-/** Commands that the leader proposes from gossip. They have no effect if the node has rejoined since. */
+/**
+ * The commands with which the leader logs that a node is alive, has failed, has left or is reaped. A command that names a `life` has
+ * no effect if the node has returned since the leader proposed the command.
+ */
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -9,6 +12,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { expectBack } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
+import { failureFields } from './node-event-fields.ts';
 import {
   deleteNode,
   failedOutput,
@@ -18,23 +22,27 @@ import {
   upsertAgentNode,
 } from './nodes.ts';
 
-/** Gossip has an alive member that the catalog does not contain, or contains as failed or left. */
+/** Adds a new member to the catalog, or marks a failed or left node as alive. `evidence` says why a returning node was gone. */
 export function applyNodeAlive(
   change: Change<EnrollmentState>,
-  body: { identity: AgentIdentity; incarnation: number },
+  body: { identity: AgentIdentity; incarnation: number; evidence?: HealthEvent['Evidence'] },
 ): ApplyResult {
   const { identity } = body;
   const known = change.catalog.node(identity.node);
   // Gossip does not have these fields, and the agent may have written them since this command was proposed.
   const ofAgent = known?.id === identity.nodeId && !known.external ? known : identity;
-  const admitted = upsertAgentNode(change, {
-    ...identity,
-    taggedAddresses: ofAgent.taggedAddresses ?? {},
-    meta: ofAgent.meta ?? {},
-    settings: ofAgent.settings,
-  });
+  const admitted = upsertAgentNode(
+    change,
+    {
+      ...identity,
+      taggedAddresses: ofAgent.taggedAddresses ?? {},
+      meta: ofAgent.meta ?? {},
+      settings: ofAgent.settings,
+    },
+    body.evidence,
+  );
   if ('error' in admitted) return admitted;
-  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted);
+  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted, body.evidence);
   if (row.incarnation !== body.incarnation) change.catalog.noteIncarnation(row.name, body.incarnation);
   return {};
 }
@@ -43,7 +51,7 @@ export interface NodeFailed {
   readonly node: string;
   readonly life: number;
   readonly evidence: HealthEvent['Evidence'];
-  /** When gossip detected it, if that was before there was a leader. Unix milliseconds of the leader's clock. */
+  /** When gossip detected the failure, if that was before this leader was elected. In Unix milliseconds of the leader's clock. */
   readonly observedWallMs?: number;
 }
 
@@ -59,16 +67,18 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
     Node: row.name,
     From: row.state,
     To: 'failed',
-    Output: failedOutput,
     Cause: observedWallMs === undefined ? 'probe' : 'late',
-    Evidence: body.evidence,
+    ...failureFields(body.evidence),
     Life: row.life,
   });
-  recordExit(change, row, offset, observedWallMs ?? change.wallMs);
+  recordExit(change, row, offset, { state: 'failed', goneWallMs: observedWallMs ?? change.wallMs });
   return {};
 }
 
-/** A server keeps its services and checks, because it remains a voter and will return. Other nodes lose theirs. */
+/**
+ * Marks a node as left. A server keeps its services and checks, because the server remains a voter and will return. Other nodes lose
+ * their services and checks.
+ */
 export function applyNodeLeft(
   change: Change<NodeExitsState & ProblemsState>,
   body: WireBody<'node.left'>,
@@ -89,7 +99,7 @@ export function applyNodeLeft(
     Cause: observedWallMs === undefined ? body.cause : 'late',
     Life: row.life,
   });
-  recordExit(change, row, offset, observedWallMs ?? change.wallMs);
+  recordExit(change, row, offset, { state: 'left', goneWallMs: observedWallMs ?? change.wallMs });
   return {};
 }
 

@@ -2,16 +2,17 @@
  * Keeps the problems of nodes up to date. Consul forgets a node that has left, so a host that never returns from a reboot goes unnoticed.
  * rollcall instead expects a failed or stopped node back until the node is retired, for example with `rollcall force-leave`.
  */
+import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import { isMaintenanceId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { missingAfterDefaultMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { FailureEvidence } from '../../../proto/schema/failure.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { resumeChecks } from './checks.ts';
-import { evidenceSentence } from './evidence-sentence.ts';
-import { end, fail, momentOf, pause, put } from './lifecycle.ts';
+import { end, fail, momentOf, outputLengthMax, pause, put } from './lifecycle.ts';
 import { serviceSubject } from './services.ts';
-import { type AbsentNode, type ProblemChange, rowsOf } from './state.ts';
+import { type AbsentNode, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
 import { subjectOf } from './subject.ts';
 
 /** Maximum number of nodes that are expected back. Beyond this number, the node that stopped first is retired. */
@@ -77,10 +78,9 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
 /** Handles the events whose kind begins with `node.`. They affect the problem of the node itself and the problems of its checks. */
 export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
-  const { Node: node } = event;
+  const { Node: node, Output: output } = event;
   const at = momentOf(change, event);
   const own = state.problems.get(node)?.get('');
-  const output = evidenceSentence(event.Evidence) || event.Output;
   const absent = state.absentNodes.get(node);
   switch (event.Kind) {
     case 'node.failed':
@@ -90,13 +90,16 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
       return;
     }
     case 'node.evidence':
-      if (own?.status === 'failed' && output !== '') put(change, { ...own, output });
+      // Evidence that says nothing must not replace the sentence of the failure.
+      if (own?.status === 'failed' && (event.Evidence as FailureEvidence).Reason !== 'unknown')
+        put(change, { ...own, output: output.slice(0, outputLengthMax) });
       return;
     case 'node.joined':
     case 'node.recovered':
       state.absentNodes.delete(node);
       state.retiringNodes.delete(node);
-      end(change, own, at, 'alive');
+      // The output says why the host was gone, and becomes the text of the recovery notification.
+      end(change, own && withRealStart(own, event, at.wallMs), at, 'alive', output);
       resumeChecks(change, node, at);
       return;
     case 'node.left':
@@ -113,6 +116,15 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
       closeProblems(change, event, 'left');
       return;
   }
+}
+
+/**
+ * Moves the start of a node's problem back to when the host really went away, which only the returning agent knows. After a power cut
+ * of an hour, a host that boots late is logged as failed only a minute after the election.
+ */
+function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedWallMs: number): ProblemRow {
+  const { AbsentMs = 0 } = (Evidence ?? {}) as AbsenceEvidence;
+  return { ...problem, sinceWallMs: Math.min(problem.sinceWallMs, returnedWallMs - AbsentMs) };
 }
 
 /** Keeps the problems of a node's checks open while the node is away, because a reboot is no proof that they are repaired. */

@@ -147,7 +147,7 @@ function failuresOf(
   node: NodeRow,
   exit: NodeExit | undefined,
 ): ReadonlyMap<OutageScope, number> {
-  const nodeWallMs = node.state === 'failed' ? (exit?.endedWallMs[0] ?? 0) : never;
+  const nodeWallMs = node.state === 'failed' ? (exit?.current?.goneWallMs ?? 0) : never;
   let anyWallMs = nodeWallMs;
   /** By service id. */
   const failedWallMs = new Map<string, number>();

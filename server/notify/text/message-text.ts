@@ -1,4 +1,5 @@
 /** What notifications say about their alerts. */
+import { durationText } from '../../../proto/text/duration.ts';
 import type { Alert, Notification } from '../notification.ts';
 
 /** What is known before title and text are made. */
@@ -73,7 +74,9 @@ function stateOf({ kind, alerts, note = '' }: Headline): string {
     case 'partly_resolved':
       return `Partly ${endWordOf(alerts) === 'Recovered' ? 'recovered' : 'ended'}`;
     case 'resolved':
-      return `${endWordOf(alerts)} after ${durationOf(alerts, 0)}`;
+      return isLengthUnknown(alerts)
+        ? endWordOf(alerts)
+        : `${endWordOf(alerts)} after ${durationOf(alerts, 0)}`;
     case 'summary':
       return alerts.some(({ resolvedWallMs }) => resolvedWallMs === null)
         ? 'Summary, not all recovered'
@@ -110,6 +113,7 @@ export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
   const duration = durationOf(alerts, atWallMs);
   const isShort = (endWallMs ?? atWallMs) - startWallMs < 60_000;
   if (endWallMs === null) return isShort ? `Since ${start} UTC` : `Since ${start} UTC (${duration})`;
+  if (isLengthUnknown(alerts)) return `Until ${start} UTC; the start is not known`;
   if (isShort) return `At ${start} UTC for ${duration}`;
   return `From ${start} to ${clockTime(endWallMs, atWallMs)} UTC (${duration})`;
 }
@@ -119,6 +123,13 @@ export function durationOf(alerts: readonly Alert[], atWallMs: number): string {
   if (alerts.length === 0) return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
   return durationText(Math.max(0, (endWallMs ?? atWallMs) - startWallMs));
+}
+
+/** When an agent could not save the time at which it stopped, its absence is logged as beginning at the moment of its return. */
+function isLengthUnknown(alerts: readonly Alert[]): boolean {
+  return alerts.every(
+    ({ status, sinceWallMs, resolvedWallMs }) => status === 'alive' && sinceWallMs === resolvedWallMs,
+  );
 }
 
 function spanOf(alerts: readonly Alert[]): { startWallMs: number; endWallMs: number | null } {
@@ -134,17 +145,6 @@ function clockTime(ms: number, atWallMs: number): string {
   const [date, time = ''] = new Date(ms).toISOString().split('T');
   const isToday = new Date(atWallMs).toISOString().startsWith(`${date}`);
   return `${isToday ? '' : `${date} `}${time.slice(0, 5)}`;
-}
-
-/** `45 s`, `12 min`, `3 h 20 min`, `2 d 4 h` */
-export function durationText(ms: number): string {
-  const seconds = Math.round(ms / 1_000);
-  if (seconds < 60) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 60) return `${minutes} min`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 24) return minutes % 60 === 0 ? `${hours} h` : `${hours} h ${minutes % 60} min`;
-  return hours % 24 === 0 ? `${hours / 24} d` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
 
 /** A line for each of the first alerts of a group, and the number of the others. */

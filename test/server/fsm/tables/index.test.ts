@@ -268,7 +268,9 @@ test('a command raises the indexes of the tables that it changes', () => {
   harness.failed('web-2');
   expect(changedTables(harness)).toEqual(['catalog', 'nodeExits', 'problems']);
   harness.commit({ kind: 'node.reap', v: 1, node: 'web-2', life: 1 });
-  expect(changedTables(harness)).toEqual(['catalog', 'nodeExits', 'problems']);
+  expect(changedTables(harness)).toEqual(['catalog', 'problems']);
+  harness.commit({ kind: 'node.retire', v: 1, node: 'web-2', isLeaving: false });
+  expect(changedTables(harness)).toEqual(expect.arrayContaining(['nodeExits', 'problems']));
   expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1']);
 });
 
@@ -284,5 +286,5 @@ test('an event that a table emits in reaction reaches earlier tables, within the
   Object.assign(last, { onEvent });
   const { offset } = harness.alive('web-2');
   expect(harness.events.at(-1)).toMatchObject({ Kind: 'node.reaped', Offset: offset });
-  expect(harness.fsm.state.nodeExits.size).toBe(0);
+  expect(harness.fsm.state.nodeExits.has('web-1')).toBe(false);
 });
